@@ -50,6 +50,20 @@ func (w *RowWriter) AddRow(ctx context.Context, rel *Relation, row []Cell) error
 	return err
 }
 
+// FirstBatch returns how many of the rows AddRow would put into the first batch.
+func (w *RowWriter) FirstBatch(rel *Relation, rows [][]Cell) int {
+	var events []source.Event
+	var splitter Splitter
+	for n, row := range rows {
+		before := len(events)
+		events = w.translator.Append(events, &Change{Op: Read, Relation: rel, New: row[:len(rel.Columns)]}, w.at)
+		if splitter.Split(events, before, w.bounds) {
+			return n
+		}
+	}
+	return len(rows)
+}
+
 // Flush queues the remaining events with a checkpoint update, which may be nil.
 func (w *RowWriter) Flush(ctx context.Context, update Patch) (err error) {
 	b := source.Batch{Events: w.Pending}

@@ -45,10 +45,17 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 	}
 	q := orderedBy(t, f.connector.orderBy)
 	f.state.Update(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
-	for after, limit := q.resumeAt(f.checkpoint.Tables[name].ResumeKey), initialChunkRows; ; limit = min(2*limit, maxChunkRows) {
+	for after, limit := q.resumeAt(f.checkpoint.Tables[name].ResumeKey), initialChunkRows; ; {
 		found, _, err := f.nextChunk(ctx, q, after, limit)
 		if err != nil {
 			return err
+		}
+		if slices.ContainsFunc(found.rows, q.mayBeOutOfOrder) {
+			// Only the end of such a chunk is a valid checkpoint, so the chunk must fit into one commit.
+			if count := f.newRowWriter(to).FirstBatch(found.rel, found.rows); count < len(found.rows) {
+				limit = count
+				continue
+			}
 		}
 		if !newer.merger.visible(f.position, found.low) { // the starting position is not visible yet
 			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
@@ -69,8 +76,18 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		if err = f.emitOutbox(ctx, to, name, q, found, newer); err != nil || found.last == nil {
 			return err
 		}
-		after = q.cursorOf(found.last)
+		after, limit = q.cursorOf(found.last), min(2*limit, maxChunkRows)
 	}
+}
+
+// sortedBytes is the length up to which a sort compares strings in full. The default max_sort_length is 1024
+// bytes, and a character can take several of them.
+const sortedBytes = 128
+
+// mayBeOutOfOrder reports whether a sort may have ignored the end of one of a row's keys.
+func (q *tableQuery) mayBeOutOfOrder(row []cdc.Cell) bool {
+	isLong := func(key sortKey) bool { return len(row[key.column].Text) > sortedBytes }
+	return q.approximateOrder && slices.ContainsFunc(q.keys, isLong)
 }
 
 // emitOutbox emits the events for a chunk's rows, skipping rows inserted after the source started.

@@ -143,3 +143,34 @@ func TestOutboxContinuesAfterAcceptedGap(t *testing.T) {
 		})
 	}
 }
+
+// The server sorts these rows by id, but compares them in the opposite order. The feed restarts after every commit.
+func TestOutboxOrderedByLongStringsResumes(t *testing.T) {
+	forEachServer(t, func(t *testing.T, d *database) {
+		d.script(`create table items(id int primary key, k blob not null);
+			insert into items with recursive n(i) as (select 1 union all select i + 1 from n where i < 7)
+			select i, concat(repeat('x', 2000), 9 - i) from n`)
+		j := d.newLog("items")
+		j.connector.outbox, j.connector.orderBy, j.connector.bounds.Events = true, "k", 3
+		must(t, j.open())
+		ids := map[string]bool{}
+		for done := false; !done; {
+			b, err := j.next()
+			must(t, err)
+			j.write(b)
+			for _, e := range b.Events {
+				if ids[e.Key] {
+					t.Fatalf("row %q is repeated", e.Key)
+				}
+				ids[e.Key] = true
+			}
+			if done = len(ids) > 0 && strings.Contains(string(b.Patch), `"unread":false`); len(b.Events) > 0 {
+				j.close()
+				must(t, j.open())
+			}
+		}
+		if len(ids) != 7 {
+			t.Errorf("got %d of 7 rows", len(ids))
+		}
+	})
+}
