@@ -96,7 +96,7 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 	if err != nil {
 		return nil, 0, err
 	}
-	if size, err = q.collect(ctx, session, f.server.withTimeout(q.page(where, limit)), limit, found); err != nil {
+	if size, err = q.collect(ctx, session, q.withSettings(f.server, q.page(where, limit)), limit, found); err != nil {
 		return nil, 0, err
 	}
 	// Even a query with an exact snapshot resolves its names in the current catalog, so the stream must pass every

@@ -41,6 +41,7 @@ type column struct {
 	collation      string
 	mariadbType    string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
 	twoDigitYear   bool
+	paddedLength   int // characters to which a query pads the values; see tableQuery.padsChars
 }
 
 // tableIDBytes is the length of the table ID at the start of a table map.

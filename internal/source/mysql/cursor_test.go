@@ -41,6 +41,13 @@ func TestCursorVisitsEveryRow(t *testing.T) {
 		{"varchar(4) character set ucs2", "k", "'a'; x'd800'; x'e000'"},
 		{"varchar(4) character set tis620", "k desc", texts},
 		{"varchar(4)", "k", texts + "; x'eda080'"},
+		{"char(4) collate utf8mb4_nopad_bin", "k", texts},
+		{"char(4) collate utf8mb4_nopad_bin", "k desc", texts},
+		{"char(4) collate utf8mb4_unicode_nopad_ci", "k", texts},
+		{"char(2) collate utf8mb4_uca1400_nopad_ai_ci", "k", texts + "; 'ßß'; 'ßs'; 'é'; 'e'; '😀'"},
+		{"char(4) collate utf16_general_nopad_ci", "k", texts},
+		{"char(4) collate latin1_swedish_nopad_ci", "k", texts},
+		{"varchar(4) collate utf8mb4_nopad_bin", "k", texts},
 		{"varchar(700)", "k desc", long},
 		{"text", "k(2)", long},
 		{"blob", "k(2)", strings.ReplaceAll(long, "690", "2000")},
@@ -51,6 +58,9 @@ func TestCursorVisitsEveryRow(t *testing.T) {
 		must(t, err)
 		defer f.disconnect()
 		for _, c := range cases {
+			if strings.Contains(c.typ, "nopad") && d.kind != kindMariaDB {
+				continue
+			}
 			var rows, want []string
 			for i, value := range slices.Repeat(strings.Split(c.values, ";"), 2) {
 				rows, want = append(rows, fmt.Sprintf("(%d, %s)", 99-i, value)), append(want, fmt.Sprint(99-i))
@@ -155,4 +165,25 @@ func TestCollationIsResetDuringSnapshot(t *testing.T) {
 			t.Error("the snapshot has skipped the row a")
 		}
 	})
+}
+
+// A chunk in the middle of a table must not read the rows in front of it.
+func TestCursorUsesIndex(t *testing.T) {
+	d := databaseOn(t, kindMariaDB)
+	f, err := d.newLog("items").connector.connect(t.Context())
+	must(t, err)
+	defer f.disconnect()
+	for _, typ := range []string{"int", "varchar(9)", "char(9) character set latin1", "char(9) collate utf8mb4_nopad_bin"} {
+		d.run("create or replace table items(k "+typ+", id int, primary key (k, id))",
+			"insert into items select seq, seq from seq_1000_to_3000")
+		items, err := f.catalog.findOne(t.Context(), tableName{d.name, "items"})
+		must(t, err)
+		q := queryOf(items)
+		page := q.page(q.afterKey(q.resumeAt([]string{"2000", "2000"})), 10)
+		plan, err := queryRows(t.Context(), f.sql, q.withSettings(f.server, "explain "+page))
+		must(t, err)
+		if !slices.Contains(plan[0], "range") || strings.Contains(fmt.Sprint(plan), "filesort") {
+			t.Errorf("%s: got the plan %q, want a range without a sort", typ, plan)
+		}
+	}
 }

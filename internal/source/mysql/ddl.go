@@ -226,6 +226,7 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 		*now = *was
 	} else {
 		now, tracked.tableName, tracked.rows = s.connector.stateOf(t, s.cascades), t.tableName, t.rows
+		tracked.ambiguousKey = t.ambiguousKey()
 		base := was
 		if e.defined {
 			base = was.altered(&e.effect, t)

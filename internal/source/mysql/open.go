@@ -132,7 +132,9 @@ func (s *schemaTracker) compare(found map[string]*table) {
 	changes, states := patch{}, map[string]*tableState{}
 	s.tracked = map[string]trackedTable{}
 	for name, t := range found {
-		s.tracked[name] = trackedTable{tableName: t.tableName, rows: t.rows, described: t, describedAt: time.Now()}
+		s.tracked[name] = trackedTable{
+			tableName: t.tableName, rows: t.rows, described: t, describedAt: time.Now(), ambiguousKey: t.ambiguousKey(),
+		}
 		if s.checkpoint.Tables[name] == nil {
 			s.updatePart(func(p *part) { p.Added = append(p.Added, name) })
 		}

@@ -30,10 +30,12 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 	}
 	q := queryOf(t)
 	var where []string
+	mayMiss := false
 	for i, column := range c.Relation.Columns {
 		n := slices.IndexFunc(q.rel.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
 		if column.Key && n >= 0 && c.New[i].Kind == cdc.Text {
 			where = append(where, q.columns[n].equals(column.Name, string(c.New[i].Text)))
+			mayMiss = mayMiss || t.columns[n].mayMiss(c.New[i].Text)
 		}
 	}
 	if len(where) == 0 {
@@ -50,6 +52,9 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 			}
 			continue
 		}
+		if len(found.rows) == 0 && mayMiss && !f.connector.outbox {
+			return f.requestSnapshot(ctx, name, func(o *outcome) { f.delaySnapshot(name, staleKeyText, o) })
+		}
 		if len(found.rows) != 1 {
 			return nil
 		}
@@ -60,7 +65,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 			fill(c, missing, q.rel, found.rows[0])
 			return nil
 		}
-		return f.requestSnapshot(ctx, name) // which supplies the values instead
+		return f.requestSnapshot(ctx, name, func(o *outcome) { f.markStale(name, o) }) // which supplies the values instead
 	}
 }
 
@@ -78,12 +83,18 @@ func (f *feed) canFill(name string, streamed *cdc.Relation, missing []string, cu
 	return f.sameColumns(name, streamed, current)
 }
 
-// requestSnapshot schedules a snapshot of a table that sees the transaction being streamed.
-func (f *feed) requestSnapshot(ctx context.Context, name string) error {
+// staleKeyText is the reason for a snapshot that supplies the values of a row which may or may not have been deleted.
+const staleKeyText = "a partially logged row was not found by the text of its key; set binlog_row_image = FULL"
+
+// requestSnapshot calls schedule for a snapshot of a table that sees the transaction being streamed.
+func (f *feed) requestSnapshot(ctx context.Context, name string, schedule func(*outcome)) error {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
+	if f.checkpoint.Tables[name] == nil {
+		return nil
+	}
 	o := &outcome{}
-	if f.checkpoint.Tables[name] == nil || !f.markStale(name, o) {
+	if schedule(o); len(o.changes) == 0 {
 		return nil
 	}
 	f.wakeSnapshotter()

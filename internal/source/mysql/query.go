@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -29,6 +30,9 @@ type tableQuery struct {
 	// approximateOrder reports that the server may sort strings without an index. It then ignores what follows their
 	// first max_sort_length bytes, and in some collations the order differs from that of comparisons.
 	approximateOrder bool
+	// padsChars reports that a sort key is a CHAR with a NO PAD collation of MariaDB. Its index has padded values, so
+	// comparisons must use them too: 'a' follows 'a\t' only if it is padded.
+	padsChars bool
 }
 
 // queryOf builds a query that selects all columns of a table, as the binlog does.
@@ -37,10 +41,14 @@ func queryOf(t *table) *tableQuery { return queryInOrder(t, t.key) }
 // queryInOrder is like queryOf, but orders the rows by the given columns.
 func queryInOrder(t *table, order []string) *tableQuery {
 	q := &tableQuery{rel: &cdc.Relation{Schema: t.schema, Table: t.name, KeyOrder: t.key}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
+	q.padsChars = slices.ContainsFunc(order, func(name string) bool { return t.columns[t.column(name)].isNoPadChar() })
 	var selected []string
 	declared := t.types.byColumn()
 	for _, c := range t.columns {
 		column := columnOf(&c)
+		if q.padsChars && c.isNoPadChar() {
+			column.paddedLength, _ = strconv.Atoi(strings.Trim(c.typ, "char()"))
+		}
 		q.columns = append(q.columns, column)
 		q.rel.Columns = append(q.rel.Columns, cdc.Column{
 			Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name), NotNull: !c.nullable,
@@ -50,11 +58,18 @@ func queryInOrder(t *table, order []string) *tableQuery {
 		if column.bits != 0 { // select as a double, because the text of a FLOAT loses digits
 			text += " * 1e0"
 		}
+		if q.padsChars && c.dataType == "char" {
+			text = "rtrim(" + text + ")"
+		}
 		selected = append(selected, text)
 	}
 	q.selects = strings.Join(selected, ", ")
 	q.orderBy(t, order)
 	return q
+}
+
+func (c *catalogColumn) isNoPadChar() bool {
+	return c.dataType == "char" && strings.Contains(c.collation, "_nopad")
 }
 
 // expression returns the SQL for the value of the column with the given name. MariaDB logs and sorts a year(2) with its
@@ -93,21 +108,8 @@ func (c *column) literal(text string) string {
 	case c.form == asBytes && bytesLiteral.MatchString(text):
 		return "x'" + strings.TrimPrefix(text, bytesPrefix) + "'"
 	}
+	text += strings.Repeat(" ", max(0, c.paddedLength-utf8.RuneCountInString(text)))
 	return "_utf8mb4 x'" + hex.EncodeToString([]byte(text)) + "'"
-}
-
-// equals returns the condition that the column with the given name has a cell's text. Several values of an ENUM can have
-// the same text, and that of the invalid value 0 is empty.
-func (c *column) equals(name, text string) string {
-	values := []string{c.literal(text)}
-	if c.labels != nil && c.typ != mysql.MYSQL_TYPE_SET {
-		for number, label := range slices.Concat([][]byte{nil}, c.labels) {
-			if string(label) == text {
-				values = append(values, strconv.Itoa(number))
-			}
-		}
-	}
-	return quoted(name) + " in (" + strings.Join(slices.Compact(values), ", ") + ")"
 }
 
 // columnOf returns the information needed to convert a query's values to the same text as the binlog's.
@@ -158,10 +160,14 @@ func labelsOf(typ string) (labels [][]byte) {
 	return labels
 }
 
-// withTimeout adds a server-side time limit to a query.
-func (s *server) withTimeout(query string) string {
+// withSettings adds a server-side time limit to a query, and the SQL mode that it needs.
+func (q *tableQuery) withSettings(s *server, query string) string {
 	if s.mariadb {
-		return fmt.Sprintf("set statement max_statement_time = %d for %s", int(queryTimeout.Seconds()), query)
+		mode := ""
+		if q.padsChars {
+			mode = ", sql_mode = '" + sqlMode + ",PAD_CHAR_TO_FULL_LENGTH'"
+		}
+		return fmt.Sprintf("set statement max_statement_time = %d%s for %s", int(queryTimeout.Seconds()), mode, query)
 	}
 	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", queryTimeout.Milliseconds(), strings.TrimPrefix(query, "select"))
 }

@@ -19,12 +19,15 @@ import (
 // maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.
 const maxIdleTime = 15 * time.Second
 
+// sqlMode lets a snapshot continue after a key such as 2026-02-31.
+const sqlMode = "ALLOW_INVALID_DATES"
+
 // open creates the connection pool for queries. Regardless of server defaults, its settings fix the text format of
 // values, and make each query return a complete, current result and end its transaction. They also end slow queries,
 // because an ALTER TABLE would wait for them and block all other sessions.
 func open(a *address.Address, account *login.Account) (*pool, error) {
 	config := a.Config()
-	config.Params["sql_mode"] = "'ALLOW_INVALID_DATES'" // a snapshot may continue after a key such as 2026-02-31
+	config.Params["sql_mode"] = "'" + sqlMode + "'"
 	config.Params["autocommit"] = "1"
 	config.Params["completion_type"] = "NO_CHAIN"
 	config.Params["sql_select_limit"] = "18446744073709551615"

@@ -63,6 +63,7 @@ func (f *feed) updateStatus(executed gtids) {
 		warnings = append(warnings, f.cascadeWarnings...)
 	}
 	warnings = append(warnings, legacyWarnings(f.checkpoint.Tables)...)
+	notes := ambiguousKeyNotes(f.tracked)
 	f.merger.mu.Unlock()
 	if keeps := f.server.binlogRetention(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
@@ -79,7 +80,7 @@ func (f *feed) updateStatus(executed gtids) {
 	const longest = 200 // maximum length of the displayed position
 	f.state.Update(func(is *source.FeedStatus) {
 		is.Lag, is.Position, is.Warnings = lag, positionText[:min(len(positionText), longest)], warnings
-		is.Backlog = lag > 0
+		is.Backlog, is.Notes = lag > 0, notes
 	})
 }
 

@@ -120,6 +120,7 @@ func (r tableReader) omit(t tableName, reason string) {
 // projection converts the rows of a query to those of a definition.
 type projection struct {
 	*tableQuery
+	table   *table
 	indexes []int // of the definition's columns in the query
 	row     tabledef.Row
 	text    []byte
@@ -136,7 +137,7 @@ func (r tableReader) read(ctx context.Context, def *tabledef.Table, yield func(t
 	if t == nil {
 		return fmt.Errorf("table %s no longer exists", def.QualifiedName())
 	}
-	p := &projection{tableQuery: queryOf(t), row: make(tabledef.Row, len(def.Columns)), yield: yield}
+	p := &projection{tableQuery: queryOf(t), table: t, row: make(tabledef.Row, len(def.Columns)), yield: yield}
 	for _, c := range def.Columns {
 		if p.indexes = append(p.indexes, t.column(c.Name)); t.column(c.Name) < 0 {
 			return fmt.Errorf("table %s no longer has column %s", def.QualifiedName(), c.Name)
@@ -176,7 +177,7 @@ func (r tableReader) Scan(ctx context.Context, def *tabledef.Table, yield func(t
 		}
 		read := func(where string, limit int) (*chunk, int, error) {
 			found := &chunk{}
-			size, err := p.collect(ctx, f.sql, f.server.withTimeout(p.page(where, limit)), limit, found)
+			size, err := p.collect(ctx, f.sql, p.withSettings(f.server, p.page(where, limit)), limit, found)
 			return found, size, err
 		}
 		for after, limit := cursor(nil), initialChunkRows; ; {
@@ -200,19 +201,29 @@ func (r tableReader) Scan(ctx context.Context, def *tabledef.Table, yield func(t
 // Lookup implements tabledef.RowReader.
 func (r tableReader) Lookup(ctx context.Context, def *tabledef.Table, keys [][]tabledef.Value, yield func(tabledef.Row) error) error {
 	f := r.feed
-	return r.read(ctx, def, yield, func(p *projection) error {
+	uncertain := cdc.UncertainKeys{Table: def, Yield: yield}
+	err := r.read(ctx, def, uncertain.Found, func(p *projection) error {
 		var conditions []string
 		for _, key := range keys {
 			if condition, possible := p.keyCondition(def, key); possible {
 				conditions = append(conditions, condition)
+			}
+			for n, name := range def.Key {
+				if p.table.columns[p.table.column(name)].mayMiss(key[n]) {
+					uncertain.Add(key)
+				}
 			}
 		}
 		if len(conditions) == 0 {
 			return nil
 		}
 		query := "select " + p.selects + p.from + " where " + strings.Join(conditions, " or ")
-		return p.scan(ctx, f.sql, f.server.withTimeout(query), p.passTexts)
+		return p.scan(ctx, f.sql, p.withSettings(f.server, query), p.passTexts)
 	})
+	if err != nil {
+		return err
+	}
+	return uncertain.ScanMissing(ctx, r)
 }
 
 var (

@@ -200,6 +200,8 @@ type trackedTable struct {
 	attempt     uint64        // the value of feed.attempts when its latest snapshot started, or 0
 	checked     *cdc.Relation // the latest layout that passed checkStreamedColumns
 	busy        bool          // it has no key, and the attempts to take its snapshot have failed so far
+
+	ambiguousKey []string // see table.ambiguousKey
 }
 
 // setState replaces a table's state, which restarts a running snapshot. The caller holds merger.mu.
