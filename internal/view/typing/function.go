@@ -64,7 +64,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	}
 	switch {
 	case len(args) == 0, name == "count":
-	case name == "nullif":
+	case name == "nullif" && len(args) == 2:
 		return r.nullif(e, args)
 	case name == "decimal_sum":
 		r.checkNotTime(args[0])
