@@ -33,6 +33,8 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 		"sum(a.n * c.n) from words a, (words b join words c using (id))",
 	},
 	{"", "date '2026-03-01' from (select id as date from words) w", "single string", "'2026-03-01' from words"},
+	{"postgres", "replace(s, '', null)", "iif(", "iif(null is null, null, replace(s, '', null))"},
+	{"", "replace('a', '', s)", "iif(", "iif(s is null, null, replace('a', '', s))"},
 	{"postgres", "'#' || id + 1", "parentheses", "'#' || (id + 1)"},
 	{"postgres", "n * 100 || '%'", "parentheses", "(n * 100) || '%'"},
 	{"postgres", "true is distinct from id = 1", "parentheses", "true is distinct from (id = 1)"},
@@ -45,6 +47,11 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 	{"mariadb", "concat(s, '!')", "x || y", "s || '!'"},
 	{"mariadb", `s || '\n'`, "parameter", "s || char(10)"},
 	{"mariadb", "id | 2 & 1", "parentheses", "id | (2 & 1)"},
+	{"mariadb", "sin(n) % 1", "mod(x, y)", "mod(sin(n), 1)"},
+	{"mariadb", "coalesce(f, n) % 2", "mod(x, y)", "mod(coalesce(f, n), 2)"},
+	{"mariadb", "(id = 1) / 2", "as decimal", "cast(id = 1 as decimal) / 2"},
+	{"mariadb", "(id & 1) / 2", "as decimal", "cast(id & 1 as decimal) / 2"},
+	{"mariadb", "if(id = 1, 3, 5) / 2", "as decimal", "cast(if(id = 1, 3, 5) as decimal) / 2"},
 	{"mariadb", "log(n)", "ln(x)", "ln(n)"},
 	{"mariadb", "hex(n)", "%X", "printf('%X', n)"},
 	{"mariadb", "format(n * 100, 2)", "%,.2f", "printf('%,.2f', n * 100)"},
@@ -55,6 +62,7 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 var ordinaryStatements = []string{
 	"s like 'Jos%'", "s like '%é'", "s like 'a!_b' escape '!'", "s || '-' || id like 'a%' || '1'",
 	"concat(coalesce(s, ''), id)", "id & 1 | 2", "id & 1 = 1", "not id = 1", "substring(s, 2)", "log(2, n)",
+	"coalesce(sin(nullif(id, 1)), 1) / 2", "coalesce(id, pi()) / 2", "replace('a', s, s)",
 	"coalesce(f, 1) / 2", "coalesce(sum(f), 0) / count(*) from words",
 	"id from words intersect select 2 union select 3 order by 1",
 	"count(*) from words a, words b left join words c on b.id = c.n",
@@ -89,6 +97,10 @@ func (c *capture) checkDialect() {
 	}
 	if result := c.query("select id from words where id = 1 || id = 2"); !differs(result) {
 		c.t.Errorf("|| between conditions: got %v without a warning, want source_type", result.Rows)
+	}
+	if c.engine == "mariadb" { // the float precedes the table
+		const statement = "with p(x) as (select 90 * 1.1e0) select n * 1.1e0 = x from p, words order by id"
+		c.agree(client.Query{SQL: statement}, statement)
 	}
 	// Without a captured table, SQLite's rules apply and nothing warns.
 	const uncaptured = `select 90 * 1.1 = 99, '1' || 1 + 1, 'a_' like 'a\_', coalesce(1, 0.5) / 2`

@@ -202,5 +202,15 @@ func checkNotNull(r Result, args arguments) {
 	}
 }
 
+// checkReplacement takes a replacement, a pattern and the number of a check, which fails if NULL replaces empty text.
+// It returns the replacement.
+func checkReplacement(r Result, args arguments) {
+	replacement, pattern := args.at(0), args.at(1)
+	r.value(replacement)
+	if replacement.Kind() == Null && pattern.Kind() == Text && len(pattern.Bytes()) == 0 {
+		r.c.failedChecks |= 1 << uint(args.at(2).Int())
+	}
+}
+
 // FailedCheck reports whether the latest statement has passed a value of another form to a call of ConformFunction.
 func (c *Conn) FailedCheck(number int) bool { return c.failedChecks&(1<<number) != 0 }

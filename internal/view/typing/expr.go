@@ -215,7 +215,7 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	}
 	isReal := x.typ == Real || y.typ == Real
 	common := commonOrigin([]value{x, y})
-	if operator == "%" && (isReal || x.isFloat() || y.isFloat()) && common.sourceType != nil && x.typ != Decimal {
+	if operator == "%" && (x.mayBeFloat() || y.mayBeFloat()) && common.sourceType != nil && x.typ != Decimal {
 		r.differs(common.warningWith("a remainder with a fraction", "write mod(x, y)"))
 	}
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
@@ -228,9 +228,8 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	case x.fits(Integer) && y.fits(Integer):
 		v.typ = Integer
 		v.origin = integerOrigin(x, y)
-		isCast := x.affinity && x.column == nil && x.sourceType == nil
-		if operator == "/" && !isCast {
-			r.use(opIntegerDivision, v)
+		if operator == "/" {
+			r.checkIntegerQuotient(v, x, y)
 		}
 	case operator == "/" && !isReal && common.captured && common.keepsFraction:
 		v.sql = call("float_quotient", x.nearestFor(y).sql, y.nearestFor(x).sql)

@@ -77,7 +77,8 @@ func returnsDecimal(function string, args []value) bool {
 }
 
 // floatFunctions return a float in the source databases, even for integers.
-var floatFunctions = strings.Fields("pow power sqrt exp ln log log2 log10")
+var floatFunctions = strings.Fields(
+	"pow power sqrt exp ln log log2 log10 sin cos tan asin acos atan atan2 sinh cosh tanh asinh acosh atanh degrees radians pi")
 
 // resultSourceType returns the source type of a function's result, or nil if its captured arguments determine that.
 func (r *rewriter) resultSourceType(function string, result Type, args []value) *SourceType {
@@ -94,6 +95,25 @@ func (r *rewriter) resultSourceType(function string, result Type, args []value) 
 		return postgresBigint
 	}
 	return nil
+}
+
+// isCast reports whether v is the result of a cast.
+func (v value) isCast() bool { return v.affinity && v.column == nil }
+
+// mayBeFloat reports whether some values of v are known to be in floating point.
+func (v value) mayBeFloat() bool {
+	return v.typ == Real || v.isFloat() || (v.keepsFraction && !v.isCast())
+}
+
+// checkIntegerQuotient warns if the source database would keep the fraction of the quotient of x and y.
+func (r *rewriter) checkIntegerQuotient(quotient, x, y value) {
+	switch {
+	case x.isCast() && x.sourceType == nil:
+	case quotient.sourceType == nil && r.readsMySQL && anyCaptured(x, y) && !allInPostgres([]value{x, y}): // as in (a = 1) / 2
+		r.differs(r.warningAbout(quotient, "drops its fraction", mysqlInteger.advice))
+	default:
+		r.use(opIntegerDivision, quotient)
+	}
 }
 
 // checkRemainderQuotient warns if PostgreSQL would divide two integers, of which one is a result of mod.

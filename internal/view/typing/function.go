@@ -86,7 +86,9 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		t = r.passOn(name, args, t)
 	}
 	readsColumn := r.capturedReferences > earlierReferences
-	isUndecided := t.sourceType == nil || t.sourceType == postgresBigint || t.typ == Real || name == "sign"
+	returnsFloat := slices.Contains(floatFunctions, name)
+	t.keepsFraction = t.keepsFraction || returnsFloat
+	isUndecided := t.sourceType == nil || t.sourceType == postgresBigint || t.typ == Real || returnsFloat || name == "sign"
 	if result := r.resultSourceType(name, t.typ, args); result != nil && readsColumn && isUndecided {
 		t.sourceType = result
 		t.label = "the result of " + name

@@ -129,6 +129,18 @@ func (r *rewriter) checkUnpadded(result, argument value) value {
 	return checked
 }
 
+// checkReplacement returns the last argument of replace with the check that it needs.
+func (r *rewriter) checkReplacement(pattern, replacement value) value {
+	text, _ := pattern.stringLiteral()
+	if _, isLiteral := replacement.stringLiteral(); isLiteral || text != "" {
+		return replacement
+	}
+	const advice = "write iif(z is null, null, replace(x, y, z))"
+	check := r.checkFor(r.warningAbout(replacement, "is NULL, which replace ignores if the pattern is empty", advice))
+	replacement.sql = call("check_replacement", replacement.sql, r.withNumberedParameters(pattern).sql, strconv.Itoa(check))
+	return replacement
+}
+
 // postgresFormat matches the specifiers of PostgreSQL's format that SQLite lacks.
 var postgresFormat = regexp.MustCompile(`%(\d+\$|-?\d*[IL])`)
 
@@ -150,6 +162,8 @@ func (r *rewriter) checkMeaning(e *ast.FuncCall, args []value) {
 				args[i].sql = call("check_not_null", v.sql, strconv.Itoa(check))
 			}
 		}
+	case name == "replace" && len(args) == 3:
+		args[2] = r.checkReplacement(args[1], args[2])
 	case name == "log" && inMySQL && len(args) == 1:
 		r.differsAt(e, "the base is 10", "write ln(x) or log10(x)")
 	case name == "hex" && inMySQL && args[0].isNumeric():

@@ -235,6 +235,7 @@ func (r *rewriter) editRoot() relation {
 		next.applied = r.needed
 		next.embedded = r.embedded
 		next.readsCaptured = r.readsCaptured
+		next.readsMySQL = r.readsMySQL
 		next.zone = r.zone
 		next.work = r.work
 		*r = next
