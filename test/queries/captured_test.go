@@ -56,6 +56,7 @@ func TestCapturedColumns(t *testing.T) {
 	c.checkConditions()
 	c.checkAlternatives()
 	c.checkDialect()
+	c.checkUntypedArithmetic()
 	c.checkBooleanMembers()
 	c.checkKeyIndexes()
 	c.checkDriver()

@@ -64,6 +64,8 @@ var ordinaryStatements = []string{
 	"concat(coalesce(s, ''), id)", "id & 1 | 2", "id & 1 = 1", "not id = 1", "substring(s, 2)", "log(2, n)",
 	"coalesce(sin(nullif(id, 1)), 1) / 2", "coalesce(id, pi()) / 2", "replace('a', s, s)",
 	"coalesce(f, 1) / 2", "coalesce(sum(f), 0) / count(*) from words",
+	"count(*) over (order by x * 0.1 range 0.1 preceding) from (select 7 x union select 8) s " +
+		"where exists (select 1 from words) order by x",
 	"id from words intersect select 2 union select 3 order by 1",
 	"count(*) from words a, words b left join words c on b.id = c.n",
 	"count(*) from words a right join words b using (id), words c",
@@ -105,4 +107,23 @@ func (c *capture) checkDialect() {
 	// Without a captured table, SQLite's rules apply and nothing warns.
 	const uncaptured = `select 90 * 1.1 = 99, '1' || 1 + 1, 'a_' like 'a\_', coalesce(1, 0.5) / 2`
 	c.agree(client.Query{SQL: uncaptured}, "select 0, 12, 0, 0")
+}
+
+// checkUntypedArithmetic checks that the same arithmetic has equal results for a captured column and an untyped one.
+func (c *capture) checkUntypedArithmetic() {
+	c.put("tallies", "a", `{"u": 90, "label": "none"}`)
+	c.apply("{kind: view, name: tallies, topic: tallies, columns: {u: data.u, label: data.label}}")
+	for _, condition := range []string{
+		"n * 1.1 = u * 1.1", "1.1 * u = 1.1 * n", "(n + 10) * 1.1 = (u + 10) * 1.1", "n / 0.7 * 0.7 = u / 0.7 * 0.7",
+		"sum(n * 1.1) = sum(u * 1.1)", "sum(u) * 1.1 = sum(n) * 1.1", "avg(n) * 1.1 = avg(u) * 1.1",
+		"n * 1.1 in (select u * 1.1 from tallies)", "n * 1.1 = json_array(u) ->> 0 * 1.1",
+		"n * 1.1 = sum((label + 90) * 1.1 * 1)", "coalesce(f, n) * 1.1 = u * 1.1",
+		"(select u * ? * 1.1 as x where x * ? = n * 1.1) = 99",
+	} {
+		params := []any{1, 1}[:strings.Count(condition, "?")]
+		result := c.query("select "+condition+" from tallies, words where id = 1", params...)
+		if format(result.Rows) != "1" || len(result.Warnings) > 0 {
+			c.t.Errorf("%s: got %v and %q, want true without a warning", condition, result.Rows, result.Warnings)
+		}
+	}
 }

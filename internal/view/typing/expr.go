@@ -151,6 +151,7 @@ func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 	case ast.OpPlus:
 		v := r.compose(e, x.ofValue(), x)
 		v.exact = x.exact
+		v.coerced = x.coerced
 		return v
 	}
 	zero := value{traits: traits{typ: Integer}, exact: "0"}
@@ -212,6 +213,13 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	}
 	if yieldDecimal(x, y) && (anyCaptured(x, y) || (onlyRounds(e, x, y) && r.followsSource())) {
 		return r.nearestResult(e, operator, x, y)
+	}
+	switch {
+	case !onlyRounds(e, x, y):
+	case yieldDecimal(y) && r.takesForExact(x):
+		return r.nearestResult(e, operator, x.coerce(), y)
+	case yieldDecimal(x) && r.takesForExact(y):
+		return r.nearestResult(e, operator, x, y.coerce())
 	}
 	isReal := x.typ == Real || y.typ == Real
 	common := commonOrigin([]value{x, y})

@@ -1,6 +1,7 @@
 package typing
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -36,22 +37,47 @@ func onlyRounds(e ast.Expr, x, y value) bool {
 	return false
 }
 
-// nearestResult returns the result of an operator for whose operands yieldDecimal is true.
+// takesForExact reports whether v is an untyped value that must round like an integer, because the statement has an exact
+// operation. If one turns up later, editRoot repeats the pass.
+func (r *rewriter) takesForExact(v value) bool {
+	isUntyped := v.typ == Unknown || v.typ == number || v.typ == Text
+	if !isUntyped || v.mayBeFloat() || (v.captured && r.readsMySQL) { // MySQL converts text and JSON to floats
+		return false
+	}
+	r.assumedNoNearest = r.assumedNoNearest || !r.hasNearest
+	return r.hasNearest
+}
+
+// coerce prepares an untyped value for nearestResult.
+func (v value) coerce() value {
+	v.coerced = "((" + v.sql + ") + 0)"
+	if !v.canBeExact() {
+		v.exact = v.coerced
+	}
+	return v
+}
+
+// nearestOperand is like operand, for an exact function whose result becomes an ordinary number.
+func (v value) nearestOperand() string { return cmp.Or(v.coerced, v.operand()) }
+
+// nearestResult computes an operator exactly, and returns the nearest double.
 func (r *rewriter) nearestResult(e ast.Expr, operator string, x, y value) value {
 	v := r.compose(e, traits{typ: number, origin: origin{decimalInSource: true}}, x, y)
 	if x.typ == Real || y.typ == Real {
 		v.typ = Real
 	}
 	v.exact = call(operator, x.operand(), y.operand())
-	v.sql = call("plain", v.exact)
-	r.spend(len(v.sql))
+	v.coerced = call(operator, x.nearestOperand(), y.nearestOperand())
+	v.sql = call("plain", v.coerced)
+	r.hasNearest = true
+	r.spend(len(v.exact) + len(v.sql))
 	return v
 }
 
 // nearestFor returns v as an operand next to c. If that is captured, a constant such as 1 - 0.9 is computed exactly.
 func (v value) nearestFor(c value) value {
 	if c.captured && v.decimalInSource && v.exact != "" && v.literal == nil {
-		v.sql = call("plain", v.exact)
+		v.sql = call("plain", v.nearestOperand())
 	}
 	return v
 }

@@ -80,7 +80,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		} else if t.typ == number && args[0].fits(Integer) {
 			t.typ = Integer
 		}
-		t.decimalInSource = returnsDecimal(name, args)
+		t.decimalInSource = returnsDecimal(name, args) || (name == "avg" && r.takesForExact(args[0]))
 		t.keepsFraction = args[0].keepsFraction
 	default:
 		t = r.passOn(name, args, t)
@@ -98,7 +98,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		parts = append(parts, exactName)
 	}
 	if isExact && !e.Distinct { // equal decimals can have different text
-		args[0].sql = args[0].operand()
+		args[0].sql = args[0].nearestOperand()
 	}
 	if e.Distinct && len(args) > 0 {
 		args[0] = r.orderedFor(opEquality, args[0])
@@ -106,6 +106,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	v := r.compose(e, t, append(args, parts...)...)
 	if isExact {
 		v.sql = call("plain", v.sql)
+		r.hasNearest = true
 	}
 	if e.Over != nil {
 		v = s.ranges[e.Over].withKeyCheck(v)

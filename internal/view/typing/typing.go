@@ -166,6 +166,9 @@ type rewriter struct {
 	zone          string
 	// assumedUncaptured is set if followsSource has returned false.
 	assumedUncaptured bool
+	// hasNearest is set after the first exact operation that returns the nearest double. assumedNoNearest is set if an untyped
+	// value has stayed in floating point before that.
+	hasNearest, assumedNoNearest bool
 	// capturedReferences counts the references to captured values. referencedZone is the zone of the latest.
 	capturedReferences int
 	referencedZone     string
@@ -229,13 +232,15 @@ func (r *rewriter) editRoot() relation {
 		rows := r.query(r.root, environment{}, nil)
 		isStable := slices.Equal(r.needed, r.applied) && len(r.lateItems) == knownItems
 		missedSource := r.assumedUncaptured && r.readsCaptured
-		if r.err != nil || (isStable && !missedSource) {
+		missedNearest := r.assumedNoNearest && r.hasNearest
+		if r.err != nil || (isStable && !missedSource && !missedNearest) {
 			return rows
 		}
 		next.applied = r.needed
 		next.embedded = r.embedded
 		next.readsCaptured = r.readsCaptured
 		next.readsMySQL = r.readsMySQL
+		next.hasNearest = r.hasNearest
 		next.zone = r.zone
 		next.work = r.work
 		*r = next

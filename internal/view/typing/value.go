@@ -105,6 +105,8 @@ type value struct {
 	parameter bool
 	// exact is SQL for the value as a decimal, if it is a numeric literal or arithmetic; see canBeExact.
 	exact string
+	// coerced replaces exact if the result is an ordinary number. It converts untyped operands as SQLite does, without a warning.
+	coerced string
 	// unchecked is SQL for the value without the check of checkUnpadded, if it has one.
 	unchecked string
 	// collated means that the expression has the collation of its type.

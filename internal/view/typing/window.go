@@ -109,7 +109,8 @@ func (r *rewriter) rangeKey(order *rangeOrder, v value) value {
 		r.misread(v.span, "RANGE with an offset cannot order by a stored decimal; order by cast(x as decimal)")
 	case v.computed:
 		v = r.decimalRangeKey(order, v)
-	case v.captured && yieldDecimal(v):
+	case yieldDecimal(v) && r.followsSource():
+		v.exact = cmp.Or(v.coerced, v.exact)
 		v = r.decimalRangeKey(order, v.decimal())
 	case v.typ == Unknown && v.column != nil && v.indexed && !v.onlyText:
 		order.indexedKey = v.sql
