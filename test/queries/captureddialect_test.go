@@ -34,7 +34,7 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 	},
 	{"", "date '2026-03-01' from (select id as date from words) w", "single string", "'2026-03-01' from words"},
 	{"postgres", "replace(s, '', null)", "iif(", "iif(null is null, null, replace(s, '', null))"},
-	{"", "replace('a', '', s)", "iif(", "iif(s is null, null, replace('a', '', s))"},
+	{"postgres", "replace('a', '', s)", "iif(", "iif(s is null, null, replace('a', '', s))"},
 	{"postgres", "'#' || id + 1", "parentheses", "'#' || (id + 1)"},
 	{"postgres", "n * 100 || '%'", "parentheses", "(n * 100) || '%'"},
 	{"postgres", "true is distinct from id = 1", "parentheses", "true is distinct from (id = 1)"},
@@ -62,7 +62,7 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 var ordinaryStatements = []string{
 	"s like 'Jos%'", "s like '%é'", "s like 'a!_b' escape '!'", "s || '-' || id like 'a%' || '1'",
 	"concat(coalesce(s, ''), id)", "id & 1 | 2", "id & 1 = 1", "not id = 1", "substring(s, 2)", "log(2, n)",
-	"coalesce(sin(nullif(id, 1)), 1) / 2", "coalesce(id, pi()) / 2", "replace('a', s, s)",
+	"coalesce(sin(nullif(id, 1)), 1) / 2", "coalesce(id, pi()) / 2", "replace('a', concat(id), concat(n))",
 	"coalesce(f, 1) / 2", "coalesce(sum(f), 0) / count(*) from words",
 	"count(*) over (order by x * 0.1 range 0.1 preceding) from (select 7 x union select 8) s " +
 		"where exists (select 1 from words) order by x",

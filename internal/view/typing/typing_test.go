@@ -69,6 +69,26 @@ func TestWorkIsBounded(t *testing.T) {
 	}
 }
 
+// SQLite does not check the calls in an unused window, so they may have any number of arguments.
+func TestWrongArgumentCountsDoNotPanic(t *testing.T) {
+	for _, inMySQL := range []bool{false, true} {
+		options := Options{Table: func(string) ([]TableColumn, error) {
+			n := TableColumn{Name: "n", Type: Integer, Captured: Captured{Type: postgresInteger, InMySQL: inMySQL}}
+			return slices.Concat(testColumns, capturedColumns, []TableColumn{n}), nil
+		}}
+		for function := range functionOperations {
+			for _, column := range []string{"n", "d", "t", "p", "e", "j"} {
+				for count := range 5 {
+					term := function + "(" + strings.Join(slices.Repeat([]string{column}, count), ", ") + ")"
+					if _, err := Rewrite("select 1 from v window unused as (order by "+term+")", options); err != nil {
+						t.Errorf("%s: %v", term, err)
+					}
+				}
+			}
+		}
+	}
+}
+
 // FuzzRewrite checks that no input panics, and that a valid statement stays valid and keeps its parameters and its width.
 func FuzzRewrite(f *testing.F) {
 	for _, sql := range []string{
