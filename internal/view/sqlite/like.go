@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -18,8 +19,8 @@ func checkLike(r Result, args arguments) {
 	r.value(args.at(0))
 	pattern := borrow(args.at(0).Bytes())
 	text := borrow(args.at(1).Bytes())
-	basePattern := strings.Map(baseLetter, pattern)
-	baseText := strings.Map(baseLetter, text)
+	basePattern := baseLetters(pattern)
+	baseText := baseLetters(text)
 	if basePattern == pattern && baseText == text {
 		return
 	}
@@ -39,6 +40,25 @@ func (c *Conn) like(pattern, text string, escape rune) bool {
 
 // letterVariants has the letters that common collations equate with another one, although Unicode does not decompose them.
 var letterVariants = map[rune]rune{'ß': 's', 'ø': 'o', 'ł': 'l', 'đ': 'd', 'ð': 'd', 'ħ': 'h'}
+
+// commonBaseLetters caches baseLetter for the alphabets at the start of Unicode, which include Latin, Greek and Cyrillic.
+var commonBaseLetters = sync.OnceValue(func() []rune {
+	letters := make([]rune, 0x2000)
+	for i := range letters {
+		letters[i] = baseLetter(rune(i))
+	}
+	return letters
+})
+
+func baseLetters(text string) string {
+	common := commonBaseLetters()
+	return strings.Map(func(letter rune) rune {
+		if int(letter) < len(common) {
+			return common[letter]
+		}
+		return baseLetter(letter)
+	}, text)
+}
 
 // baseLetter returns a letter outside ASCII in lower case and without its accents.
 func baseLetter(letter rune) rune {
