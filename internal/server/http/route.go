@@ -85,6 +85,7 @@ func headOf(get handler) handler {
 
 // ServeHTTP routes a request and writes its response, or an error if no route matches.
 func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	defer srv.logPanic()
 	c := call{Request: r, caller: callerOf(r)}
 	srv.setBodyDeadline(w, r)
 	if isGRPCCall(r) {
