@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/typing"
@@ -45,6 +46,8 @@ func (x *execution) addTypes() error {
 	edited, err := typing.Rewrite(x.sql, options)
 	var refusal *typing.Refusal
 	switch {
+	case errs.AsPanic(err) != nil:
+		return errs.New(errs.Internal, "cannot analyze the statement: %w; this is a bug in Gesta, so report the statement", err)
 	case errors.As(err, &refusal):
 		return errInvalid("%s", strings.ToValidUTF8(refusal.Message, "\uFFFD")).With("sql_offset", strconv.Itoa(refusal.Offset))
 	case err == nil:

@@ -7,6 +7,7 @@ import (
 	"github.com/sqlc-dev/meyer/ast"
 	"github.com/sqlc-dev/meyer/parser"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -32,7 +33,8 @@ type substituter struct {
 //
 // A replacement gets the original name as its alias, so references to its columns stay as they are. That would not rename
 // the hidden column of a full-text table, so every identifier with the name of such a table is replaced instead.
-func Substitute(sql string, with Substitution) (string, error) {
+func Substitute(sql string, with Substitution) (_ string, err error) {
+	defer errs.Recover(&err)
 	parsed, err := parser.ParseStatement(sql)
 	if err != nil {
 		return "", fmt.Errorf("it could not be parsed: %w", err)

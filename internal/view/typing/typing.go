@@ -23,6 +23,8 @@ import (
 
 	"github.com/sqlc-dev/meyer/ast"
 	"github.com/sqlc-dev/meyer/parser"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Options describes the context of a statement.
@@ -188,7 +190,8 @@ type rewriter struct {
 }
 
 // Rewrite edits a query that SQLite has accepted. Any error but a *Refusal means that its types are unknown.
-func Rewrite(sql string, o Options) (*Statement, error) {
+func Rewrite(sql string, o Options) (_ *Statement, err error) {
+	defer errs.Recover(&err) // a statement must not be able to crash the node
 	parsed, err := parser.ParseStatement(sql)
 	if err != nil {
 		return nil, fmt.Errorf("it could not be parsed: %w", err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -89,6 +90,18 @@ func TestWrongArgumentCountsDoNotPanic(t *testing.T) {
 	}
 }
 
+func TestPanicIsReturnedAsError(t *testing.T) {
+	const sql = "select d from v"
+	_, err := Rewrite(sql, Options{Table: func(string) ([]TableColumn, error) { panic("a bug") }})
+	if errs.AsPanic(err) == nil {
+		t.Errorf("Rewrite returned %v", err)
+	}
+	_, err = Substitute(sql, Substitution{Table: func(string) string { panic("a bug") }})
+	if errs.AsPanic(err) == nil {
+		t.Errorf("Substitute returned %v", err)
+	}
+}
+
 // FuzzRewrite checks that no input panics, and that a valid statement stays valid and keeps its parameters and its width.
 func FuzzRewrite(f *testing.F) {
 	for _, sql := range []string{
@@ -129,6 +142,9 @@ func FuzzRewrite(f *testing.F) {
 	options.Table = func(string) ([]TableColumn, error) { return slices.Concat(testColumns, capturedColumns), nil }
 	f.Fuzz(func(t *testing.T, sql string) {
 		result, err := Rewrite(sql, options)
+		if p := errs.AsPanic(err); p != nil {
+			t.Fatalf("%s\n%v\n%s", sql, p, p.Stack)
+		}
 		if err != nil || len(sql) > 500 { // the edit of a longer statement may exceed SQLite's depth
 			return
 		}
