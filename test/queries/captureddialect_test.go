@@ -11,6 +11,7 @@ import (
 const (
 	wordsTable = "create table words (id int primary key, n int, f float8, s varchar(20))"
 	wordsRows  = "insert into words values (1, 90, null, 'a_b'), (2, 7, 3, 'José'), (3, 1, 2.5, 'ÉA'), (4, 2, 1, null)"
+	offsetTime = "'2026-03-01T0' || id || ':00:00+02:00'"
 )
 
 // dialectDifferences has statements on the table words that SQLite reads differently than an engine, or than all engines.
@@ -35,6 +36,23 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 	{"", "date '2026-03-01' from (select id as date from words) w", "single string", "'2026-03-01' from words"},
 	{"postgres", "replace(s, '', null)", "iif(", "iif(null is null, null, replace(s, '', null))"},
 	{"postgres", "replace('a', '', s)", "iif(", "iif(s is null, null, replace('a', '', s))"},
+	{
+		"", "id % 2 as revision, count(*) from words group by revision order by 1", "another alias",
+		"id % 2 as r, count(*) from words group by r order by 1",
+	},
+	{
+		"", "(select count(*) from words where n > revision) from (select max(id) as revision from words) w", "qualify",
+		"(select count(*) from words where n > w.revision) from (select max(id) as revision from words) w",
+	},
+	{"", "max(w.revision) from (select *, n as revision from words) w", "another alias", "max(n) from words"},
+	{"", "n from (select *, n as revision from words order by revision limit 1) w", "another alias", "min(n) from words"},
+	{"mariadb", "sum(n) as revision from words having revision > 95", "another alias", "sum(n) as r from words having r > 95"},
+	{"", "'$' || round(cast(n as decimal(9, 2)), 2)", "printf", "'$' || printf('%.2f', round(cast(n as decimal(9, 2)), 2))"},
+	{"", "concat('$', round(n / 4.0, 2))", "printf", "concat('$', printf('%.2f', n / 4.0))"},
+	{"", "'$' || round(avg(n)) from words", "printf", "'$' || printf('%.0f', avg(n)) from words"},
+	{"postgres", "cast(" + offsetTime + " as date)", "substr(", "cast(substr(" + offsetTime + ", 1, 19) as date)"},
+	{"postgres", "date(" + offsetTime + ")", "substr(", "date(substr(" + offsetTime + ", 1, 19))"},
+	{"postgres", "cast(" + offsetTime + " as timestamp)", "substr(", "cast(substr(" + offsetTime + ", 1, 19) as timestamp)"},
 	{"postgres", "'#' || id + 1", "parentheses", "'#' || (id + 1)"},
 	{"postgres", "n * 100 || '%'", "parentheses", "(n * 100) || '%'"},
 	{"postgres", "true is distinct from id = 1", "parentheses", "true is distinct from (id = 1)"},
@@ -60,6 +78,8 @@ var dialectDifferences = []struct{ engine, statement, advice, alternative string
 
 // ordinaryStatements resemble dialectDifferences, but have the same result in all engines.
 var ordinaryStatements = []string{
+	"n as revision from words order by revision", "round(n / 4.0, 1) || '%'", "'$' || (cast(n as decimal(9, 2)) + 0.25)",
+	"cast('2026-03-01T1' || id || ':00:00+02:00' as date)",
 	"s like 'Jos%'", "s like '%é'", "s like 'a!_b' escape '!'", "s || '-' || id like 'a%' || '1'",
 	"concat(coalesce(s, ''), id)", "id & 1 | 2", "id & 1 = 1", "not id = 1", "substring(s, 2)", "log(2, n)",
 	"coalesce(sin(nullif(id, 1)), 1) / 2", "coalesce(id, pi()) / 2", "replace('a', concat(id), concat(n))",
@@ -80,7 +100,40 @@ func onWords(text string) string {
 	return text + " from words order by id"
 }
 
+// checkParsedText checks that a cast warns exactly if the database rejects the text.
+func (c *capture) checkParsedText() {
+	targets := []string{"integer"}
+	if c.engine == "postgres" {
+		targets = []string{"bigint", "float8", "numeric", "boolean"}
+	}
+	for _, target := range targets {
+		for _, text := range []string{"foo", "1,200", "", "1", " -12 ", "+007", "1.5", ".5", "1e3", "Yes"} {
+			statement := "select cast(coalesce(s, '" + text + "') as " + target + ") from words where id = 4"
+			if _, err := c.answer(statement); err == nil {
+				c.agree(client.Query{SQL: statement}, statement)
+			} else if result := c.query(statement); !differs(result) {
+				c.t.Errorf("%s: got %v without a warning, want one for %v", statement, result.Rows, err)
+			}
+		}
+	}
+}
+
+// checkIntendedUses runs statements that are written for Gesta. Each returns 4 without a warning.
+func (c *capture) checkIntendedUses() {
+	for _, statement := range []string{
+		"select id as key from words where key = '4'",
+		"select max(key) as key from words having max(key) > '1'",
+		"select id as key from words group by words.key order by key desc limit 1",
+		"select count(*) from (select key from words) where key in (select key from words)",
+		"select max(cast(cast(id || 'kg' as text) as integer)) from words",
+	} {
+		c.agree(client.Query{SQL: statement}, "select 4")
+	}
+}
+
 func (c *capture) checkDialect() {
+	c.checkParsedText()
+	c.checkIntendedUses()
 	for _, test := range dialectDifferences {
 		if test.engine == "" || test.engine == c.engine {
 			c.checkAdvice(onWords(test.statement), test.advice, onWords(test.alternative))

@@ -33,6 +33,8 @@ const (
 	MidnightForm
 	// UTCForm is anything but a time in another zone.
 	UTCForm
+	// UTCDateForm is anything but a time that has another date in UTC.
+	UTCDateForm
 	// ClockForm is a time of day as PostgreSQL writes it.
 	ClockForm
 	UUIDForm
@@ -55,6 +57,13 @@ const (
 	PlainDateForm
 	// NumeralForm is the text of a number.
 	NumeralForm
+	// SpacedNumeralForm is like NumeralForm, but allows surrounding spaces. IntegerForm also requires a 64-bit integer.
+	SpacedNumeralForm
+	IntegerForm
+	// BooleanForm is 0, 1, or a word that a cast to a boolean understands.
+	BooleanForm
+	// ScaleForm is anything but a computed decimal that has other digits as an ordinary number.
+	ScaleForm
 	// TimeForm is a time that SQLite's date functions read, the start of a date, or a label such as never.
 	TimeForm
 	// OffsetForm is a time with an offset from UTC, or a label.
@@ -71,7 +80,7 @@ const (
 
 var (
 	datePrefix = regexp.MustCompile(`^(\d{4}(-\d\d){0,2}|-?infinity)$`)
-	zoneOffset = regexp.MustCompile(`:[\d.]+[-+][0:]*[1-9]`)
+	zoneOffset = regexp.MustCompile(`:[\d.]+ *[-+][0:]*[1-9]`)
 	clockText  = regexp.MustCompile(`^\d\d:[0-5]\d:[0-5]\d(\.\d{0,5}[1-9])?$`)
 	uuidText   = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 	bytesText  = regexp.MustCompile(`^\\x([0-9a-f]{2})*$`)
@@ -80,6 +89,8 @@ var (
 	offsetText = regexp.MustCompile(`:[\d.]+ *[-+Zz]`)
 	// timeWord matches text that a source database may take for a time. Other text is a label.
 	timeWord = regexp.MustCompile(`(?i)\d|today|tomorrow|yesterday|epoch`)
+
+	booleanText = regexp.MustCompile(`(?i)^([01tfyn]|true|false|yes|no|on|off)$`)
 
 	// quotedInteger matches the text of the JSON values that SQLite returns as integers.
 	quotedInteger = regexp.MustCompile(`^(-?\d+|true|false)$`)
@@ -92,6 +103,12 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 		return f.convertDate(text)
 	case UTCForm:
 		return text, !zoneOffset.MatchString(text)
+	case UTCDateForm:
+		if !zoneOffset.MatchString(text) {
+			return text, true
+		}
+		_, isSameDate := SameDateForm.convertDate(text)
+		return text, isSameDate
 	case ClockForm:
 		return text, clockText.MatchString(text)
 	case UUIDForm:
@@ -122,8 +139,36 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 	case NumeralForm:
 		_, valid := Decimal(text)
 		return text, valid
+	case SpacedNumeralForm:
+		_, valid := parseDecimal(strings.Trim(text, asciiSpaces))
+		return text, valid
+	case IntegerForm:
+		whole, fraction, _ := strings.Cut(strings.Trim(text, asciiSpaces), ".")
+		_, err := strconv.ParseInt(whole, 10, 64)
+		return text, err == nil && strings.Trim(fraction, "0") == ""
+	case BooleanForm:
+		return text, booleanText.MatchString(text)
+	case ScaleForm:
+		return text, keepsScale(text)
 	}
 	return text, true
+}
+
+const asciiSpaces = " \t\n\v\f\r"
+
+// keepsScale implements ScaleForm.
+func keepsScale(text string) bool {
+	digits, _ := cutMark(text)
+	switch n := Plain(text).(type) {
+	case int64:
+		return digits == strconv.FormatInt(n, 10)
+	case float64:
+		if n == math.Trunc(n) {
+			return digits == strconv.FormatFloat(n, 'f', 1, 64)
+		}
+		return digits == strconv.FormatFloat(n, 'f', -1, 64) && math.Abs(n) >= 1e-4 // a smaller number has an exponent
+	}
+	return true
 }
 
 // roundsAlike implements WholeForm, TruncatedForm and RoundedForm.

@@ -48,6 +48,12 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	if isTime && x.captured && len(target.Args) == 1 && target.Args[0] != "6" {
 		r.differsAt(e, "the precision is ignored", "write datetime(x) to drop the fraction of a second, or omit the precision")
 	}
+	switch {
+	case isBoolean:
+		x = r.checkParsedNumber(x, Boolean)
+	case typ.isNumber() && isKnown && !isTime && alternative == "":
+		x = r.checkParsedNumber(x, typ)
+	}
 	if typ == Integer {
 		x = r.checkTruncation(x)
 	}

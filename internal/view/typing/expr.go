@@ -97,6 +97,9 @@ func (r *rewriter) predicate(e ast.Expr, s *scope) value {
 func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value {
 	values := r.exprs(s, list...)
 	for i, v := range values {
+		if op&opString != 0 {
+			v = r.checkScale(v)
+		}
 		values[i] = r.checked(op, v)
 	}
 	convert(values, Unknown)

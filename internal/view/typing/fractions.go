@@ -68,6 +68,7 @@ func (r *rewriter) nearestResult(e ast.Expr, operator string, x, y value) value 
 	}
 	v.exact = call(operator, x.operand(), y.operand())
 	v.coerced = call(operator, x.nearestOperand(), y.nearestOperand())
+	v.digits = v.coerced
 	v.sql = call("plain", v.coerced)
 	r.hasNearest = true
 	r.spend(len(v.exact) + len(v.sql))

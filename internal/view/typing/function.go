@@ -104,6 +104,9 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}
 	v := r.compose(e, t, append(args, parts...)...)
+	if isExact && e.Over == nil {
+		v.digits = v.sql
+	}
 	if isExact {
 		v.sql = call("plain", v.sql)
 		r.hasNearest = true

@@ -24,6 +24,7 @@ func (r *rewriter) orderBy(term ast.Expr, cores []*core) edit {
 		i := r.outputIndex(e, c, len(cores) > 1)
 		if i >= 0 && e == unparen(term) {
 			r.sortBy(c.outputs[i], len(cores) > 1)
+			r.checkSortedBuiltin(e, c.outputs[i], c)
 		}
 		switch {
 		case i < 0:

@@ -52,6 +52,8 @@ type column struct {
 	name, folded string
 	source       *source
 	hidden       bool
+	// selected is set for a built-in column once the select list has named it.
+	selected bool
 	// fewNulls and mostlyNulls are set only for the column of a table.
 	fewNulls, mostlyNulls bool
 	// spreads and collation are those of the expression in a subquery.
@@ -129,6 +131,9 @@ func (r *rewriter) resolve(e ast.Expr, s *scope) (*column, *value) {
 func (r *rewriter) reference(e ast.Expr, s *scope) value {
 	written := r.original(spanOf(e))
 	c, alias := r.resolve(e, s)
+	if c != nil {
+		r.checkBuiltin(e, c, s)
+	}
 	switch {
 	case c != nil && c.source.replaced:
 		return c.value(r.replacedColumn(e, c))

@@ -63,6 +63,11 @@ func passesPadding(function string, args []value) bool {
 		slices.Contains([]string{"substr", "substring", "lower", "upper"}, function)
 }
 
+// readsAsText reports whether a text function converts its argument i to text.
+func readsAsText(function string, i int) bool {
+	return i == 0 || !slices.Contains([]string{"printf", "format", "substr", "substring"}, function)
+}
+
 // useArguments checks the captured values among the arguments of a function, and returns the origin of a result that is
 // not one of them.
 func (r *rewriter) useArguments(function string, args []value) origin {
@@ -85,9 +90,15 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 		op = opTrim
 	}
 	for i, v := range args {
+		if listed && op&opString != 0 && readsAsText(function, i) {
+			v = r.checkScale(v)
+		}
 		if !returnsArgument(function, i, len(args)) {
 			args[i] = r.checked(op, v)
 		}
+	}
+	if function == "date" && len(args) == 1 {
+		args[0] = r.checkIgnoredOffset(args[0], sqlite.UTCDateForm)
 	}
 	if at := timeArgument(function, args); at >= 0 && op == opDate {
 		args[at] = r.checkParsedTime(args[at])

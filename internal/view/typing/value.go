@@ -107,6 +107,8 @@ type value struct {
 	exact string
 	// coerced replaces exact if the result is an ordinary number. It converts untyped operands as SQLite does, without a warning.
 	coerced string
+	// digits is SQL for the computed decimal of which the value is the nearest double, if that is known.
+	digits string
 	// unchecked is SQL for the value without the check of checkUnpadded, if it has one.
 	unchecked string
 	// collated means that the expression has the collation of its type.

@@ -113,6 +113,11 @@ func (r *rewriter) timeKindOfCall(function string, args []value) timeKind {
 func (r *rewriter) castTimeKind(x value, target string) (value, timeKind) {
 	kind := x.parsedKind()
 	hasZone := target == "timestamptz" || target == "timestamp with time zone"
+	if target == "date" {
+		x = r.checkIgnoredOffset(x, sqlite.UTCDateForm)
+	} else if !hasZone {
+		x = r.checkIgnoredOffset(x, sqlite.UTCForm)
+	}
 	switch {
 	case hasZone && x.typ == Text && !r.followsSource():
 	case hasZone && x.typ == Text && r.zone != "":
