@@ -95,6 +95,7 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 		subscriptions.checkTableLoops,
 		topics.checkBackedTopicsEmpty,
 		advice(subscriptions.noteMirrors),
+		advice(subscriptions.noteDeletions),
 		advice(noteMissingInputs),
 		advice(descriptors.noteDescribedTopics),
 		advice(views.noteViews),

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
 // subscriptionChecker is the checker of subscriptions.
@@ -150,6 +151,16 @@ func columnsDiffer(all []*gestav1.ResourceDifference) bool {
 func mapsColumns(d *resource.Declaration, s *resource.Subscription) (found bool) {
 	d.Expressions(func(path string, _ resource.Expression) { found = found || strings.HasPrefix(path, "to.") })
 	return found && s.To.TableMapping() != nil
+}
+
+// noteDeletions warns about a sink in which a tombstone can delete the rows of other streams.
+func (*subscriptionChecker) noteDeletions(_ context.Context, p *plan) {
+	all := p.after.resources(resource.KindSubscription)
+	for c, spec := range modified[*resource.Subscription](p) {
+		if warning := rowscope.Warning(c.Name, spec, all); warning != "" {
+			c.note("warning: " + warning)
+		}
+	}
 }
 
 // noteMirrors warns about a mirror whose topics no source writes to, or that may miss expired events.

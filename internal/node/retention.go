@@ -60,6 +60,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: n.resources.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
 		Views: n.erasedInViews, ViewNodes: n.viewNodes, StalledBackups: find.StalledBackups, Dependents: find.Dependents,
+		SinkWarnings:             find.SinkWarnings,
 		MayRestoreUnknownStreams: find.MayRestoreUnknownStreams, BackupsWithOldTimelines: find.BackupsWithOldTimelines,
 		Repositories:     find.Repositories,
 		StoreCheckpoints: find.StoreCheckpoints,

@@ -105,6 +105,8 @@ type ErasureOptions struct {
 	StoreCheckpoints func(ctx context.Context, shard uint32, log Log, topic string, upTo uint64) error
 	// Dependents returns a function that lists what depends on a topic.
 	Dependents func(ctx context.Context) func(topic string) []Dependent
+	// SinkWarnings implements Erasures.SinkWarnings. It may be nil.
+	SinkWarnings func(topic string) []Warning
 	// Lineage finds the copies in derived topics.
 	Lineage Lineage
 	// Removed returns the nodes that were removed from the cluster.
@@ -177,7 +179,9 @@ func (s *Erasures) DeleteStream(ctx context.Context, q *gestav1.DeleteStreamRequ
 	if !all[0].Asked {
 		return nil, errs.New(errs.NotFound, "stream %s/%s has no events", q.GetTopic(), q.GetKey()).With("topic", q.GetTopic()).With("key", q.GetKey())
 	}
-	return &gestav1.DeleteStreamResponse{Erasure: erasureMessage(&all[0], "", nil)}, nil
+	e := erasureMessage(&all[0], "", nil)
+	s.warnOfOtherRows(q.GetTopic(), e)
+	return &gestav1.DeleteStreamResponse{Erasure: e}, nil
 }
 
 // Erase erases whole streams, or individual events of one stream.
@@ -229,6 +233,7 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 		}
 	}
 	s.warnOfStalledBackups(ctx, recorded)
+	s.warnOfOtherRows(q.Topic, a.Erasures...)
 	return a, nil
 }
 

@@ -78,6 +78,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	now := s.collectClusterState(ctx, all)
 	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all, nil), Next: next}
 	s.addIndirectCopies(ctx, q.GetTopic(), all, list.Erasures)
+	s.warnOfOtherRows(q.GetTopic(), list.Erasures...)
 	for i, e := range list.Erasures {
 		if request := all[i].NewestRequest(); request != nil {
 			noteUnshipped(e, now.backups, request.Requested)

@@ -156,7 +156,7 @@ var plan = map[string][]string{
 	"internal/resource": {"internal/authz", "internal/event", "internal/event/action"},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {"internal/apply/viewuse", "internal/entity", "internal/schema/evolution", "internal/schema/declared", "internal/schema/exprcheck", "internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
+	"internal/apply": {"internal/subscription/rowscope", "internal/apply/viewuse", "internal/entity", "internal/schema/evolution", "internal/schema/declared", "internal/schema/exprcheck", "internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {"internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"},
@@ -170,12 +170,14 @@ var plan = map[string][]string{
 
 	// subscription defines the contract of sinks, which have no access to the log.
 	"internal/subscription": {"internal/resource", "internal/event"},
+	// rowscope finds the sinks in which a tombstone can delete the rows of other streams.
+	"internal/subscription/rowscope": {"internal/subscription", "internal/filter", "internal/resource"},
 	// lane is the deterministic state machine of delivery.
 	"internal/subscription/lane": {"internal/subscription", "internal/event/action", "internal/resource", "internal/event"},
 	// consumer implements consumer groups, independently of lanes and the log.
 	"internal/subscription/consumer": {"internal/subscription"},
 	// runner runs the lanes of a node.
-	"internal/subscription/runner": {"internal/schema/declared", "internal/entity/statebatch", "internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
+	"internal/subscription/runner": {"internal/subscription/rowscope", "internal/schema/declared", "internal/entity/statebatch", "internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
 	// subscriptionadmin serves the Subscriptions service.
 	"internal/subscription/subscriptionadmin": {"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/event/action", "internal/resource", "internal/event"},
 	// test fixtures
@@ -234,7 +236,7 @@ var plan = map[string][]string{
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {"internal/event/fallback", "internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/event/logscan", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"},
 	// holders finds the features that need, or have copies of, the events to delete.
-	"internal/retention/holders": {"internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
+	"internal/retention/holders": {"internal/subscription/rowscope", "internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
 
 	// contract tests
 	"internal/gateway/gatewaytest": {"internal/authz", "internal/router", "internal/gateway", "internal/event"},

@@ -86,6 +86,7 @@ func (c *streamsDeleteCmd) Run(a *command.App) error {
 	}
 	if !c.JSON() {
 		noteDiscardedActions(a, []client.Erasure{e})
+		noteRemainingCopies(a, []client.Erasure{e})
 	}
 	if !c.Yes && !e.Before {
 		return errs.New(errs.Invalid, "%s would be permanently deleted; add --yes to confirm", deletionPreview(&e))

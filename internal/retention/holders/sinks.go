@@ -10,7 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
-	"github.com/gesta-db/gesta/internal/subscription/runner"
+	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
 // SinkResidue returns the sinks' files on this node that may contain erased data, each with the reason. exists reports
@@ -50,8 +50,8 @@ func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader)
 		moved := name != currentName || !reflect.DeepEqual(address, currentAddress)
 		was, now := tableMapping(former), tableMapping(current)
 		if !moved && len(was.Statements) > 0 {
-			kept := runner.WrittenTables(current.To)
-			moved = slices.ContainsFunc(runner.WrittenTables(former.To), func(table string) bool { return !slices.Contains(kept, table) })
+			kept := rowscope.WrittenTables(current.To)
+			moved = slices.ContainsFunc(rowscope.WrittenTables(former.To), func(table string) bool { return !slices.Contains(kept, table) })
 		}
 		sameKeys := maps.EqualFunc(was.Upsert, now.Upsert, func(a, b resource.Column) bool { return a.Value == b.Value })
 		residue := "an earlier version of the subscription delivered the topic there, and the deletion is not delivered; delete the data manually"

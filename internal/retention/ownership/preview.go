@@ -44,6 +44,7 @@ func (s *Service) preview(ctx context.Context, ownership, owner string, all []se
 		p.holders = addHolders(p.holders, s.unsearchedCopies(ctx, q)...)
 		p.holders = addHolders(p.holders, s.unattributedCopies(ctx, q)...)
 	}
+	s.addSinkWarnings(p)
 	return p.message(), nil
 }
 

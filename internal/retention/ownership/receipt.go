@@ -85,6 +85,7 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	}
 	p.addRecorded(r.Holders)
 	s.addUnnotified(ctx, p, r)
+	s.addSinkWarnings(p)
 	if err != nil || !r.Request.Finished || p.MustRepeat {
 		p.State = retention.StateRequested
 	}

@@ -41,6 +41,7 @@ type Eraser interface {
 	Receipts(ctx context.Context, topic string, parts []retention.Part, outputs []string) ([]*gestav1.Erasure, error)
 	Deletions(ctx context.Context, topic string) (retention.Deletions, error)
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
+	SinkWarnings(topic string) []retention.Warning
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
 	RescheduleCopies(ctx context.Context, topic string, keys []string) []retention.Holder

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/retention"
 )
 
-// The codes of a receipt's warnings, besides retention.WarnNotBackedUp.
+// The codes of a receipt's warnings, besides those of package retention.
 const (
 	warnUnowned      = "stream_without_owner"
 	warnIneffective  = "expression_without_owner"
@@ -27,6 +27,18 @@ func (p *report) warn(code, format string, args ...any) {
 	if !slices.Contains(p.Warnings, text) {
 		p.Warnings = append(p.Warnings, text)
 		p.WarningCodes = append(p.WarningCodes, code)
+	}
+}
+
+// addSinkWarnings reports the sinks in which the erased streams' tombstones can delete the rows of other streams.
+func (s *Service) addSinkWarnings(p *report) {
+	for _, totals := range p.Topics {
+		if totals.Streams == 0 {
+			continue
+		}
+		for _, w := range s.Erasures.SinkWarnings(totals.Topic) {
+			p.warn(w.Code, "%s", w.Text)
+		}
 	}
 }
 

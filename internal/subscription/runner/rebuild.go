@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
+	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
 // Rebuildable checks whether the subscription's table can be rebuilt, and counts the events that the lanes on this node
@@ -122,7 +123,7 @@ func ValidateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 		if _, rebuild := subscription.RebuildTarget(all[i].Name); err != nil || rebuild || all[i].Name == live.Name {
 			continue
 		}
-		if sameTable(spec.To, other.To) {
+		if rowscope.SameTable(spec.To, other.To) {
 			return errShared(live.Name, spec.To, all[i].Name, other.To)
 		}
 	}

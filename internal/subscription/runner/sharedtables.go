@@ -2,13 +2,11 @@ package runner
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
 // errShared returns the error for the rebuild of a subscription whose table another one writes to.
@@ -29,7 +27,7 @@ func (m *Subscriptions) checkUnshared(ctx context.Context, name string, to *reso
 			continue
 		}
 		spec := *other.spec
-		if spec.To = atServerOf(to, *spec.To); to.SQLite != nil || !sameTable(to, spec.To) {
+		if spec.To = atServerOf(to, *spec.To); to.SQLite != nil || !rowscope.SameTable(to, spec.To) {
 			continue
 		}
 		if shared, err := m.writesThrough(ctx, other.id, other.lanes(), other.spec, &spec); err != nil {
@@ -86,41 +84,4 @@ func (m *Subscriptions) writesThrough(ctx context.Context, id string, lanes int,
 	current, unknown := commits(own)
 	after, err := commits(other)
 	return unknown != nil || before <= current && current <= after, err
-}
-
-// sameTable reports whether two sinks may write to the same table.
-func sameTable(a, b *resource.To) bool {
-	switch {
-	case a.Redis != nil && b.Redis != nil:
-		return a.Redis.URL == b.Redis.URL && a.Redis.Overlaps(b.Redis.Prefix)
-	case a.Postgres != nil && b.Postgres != nil && a.Postgres.URL == b.Postgres.URL:
-	case a.MySQL != nil && b.MySQL != nil && a.MySQL.URL == b.MySQL.URL:
-	case a.SQLite != nil && b.SQLite != nil && a.SQLite.File == b.SQLite.File && a.SQLite.NodeID == b.SQLite.NodeID:
-	default:
-		return false
-	}
-	if x, y := a.TableMapping().Table, b.TableMapping().Table; x != "" && y != "" {
-		return x == y || a.SQLite != nil && strings.EqualFold(x, y)
-	}
-	others := WrittenTables(b)
-	return slices.ContainsFunc(WrittenTables(a), func(name string) bool { return slices.Contains(others, name) })
-}
-
-// WrittenTables returns the unqualified, lower-case names of the tables that a sink writes, as far as its definition
-// shows them.
-func WrittenTables(to *resource.To) (names []string) {
-	t := to.TableMapping()
-	if t.Table != "" {
-		return []string{strings.ToLower(t.Table[strings.LastIndexByte(t.Table, '.')+1:])}
-	}
-	dialect := map[string]sqllex.Dialect{"postgres": sqllex.Postgres, "mysql": sqllex.MySQL, "sqlite": sqllex.SQLite}[to.Kind()]
-	for _, list := range t.Statements {
-		for _, s := range list {
-			writes, _ := dialect.Writes(s.SQL)
-			for _, w := range writes {
-				names = append(names, strings.ToLower(w.Table[len(w.Table)-1]))
-			}
-		}
-	}
-	return names
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
+	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
 // For a TRUNCATE, a source writes a deletion for each row that has events in the log. A sink with upsert applies those,
@@ -78,7 +79,7 @@ func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
 	existing, _ := m.topics()
 	declared, _, _ := m.opts.Resources("subscription")
 	for _, s := range m.subscriptions(declared) {
-		if !sameTable(s.spec.To, to) {
+		if !rowscope.SameTable(s.spec.To, to) {
 			continue
 		}
 		if slices.ContainsFunc(s.spec.Patterns(), func(p string) bool { return p != topic && !strings.Contains(p, "*") }) {
