@@ -234,6 +234,9 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 	}
 	s.warnOfStalledBackups(ctx, recorded)
 	s.warnOfOtherRows(q.Topic, a.Erasures...)
+	if len(all) > 0 { // single events all belong to one stream
+		addWarnings(a.Erasures[0], s.o.Lineage.unchangedValueWarnings(ctx, &all[0])...)
+	}
 	return a, nil
 }
 
