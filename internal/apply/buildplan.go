@@ -181,7 +181,7 @@ func (p *buildPlan) checkFindings(ctx context.Context) error {
 		if f.Fails && f.Kind == resource.KindUnique {
 			p.checkOtherConstraint(&f)
 		}
-		if f.IsAmbiguous {
+		if f.IsNotice() {
 			p.notices = append(p.notices, f.Message())
 		} else {
 			p.findings = append(p.findings, f.Message())

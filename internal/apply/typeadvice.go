@@ -44,7 +44,8 @@ func (tc *typeChecker) storedFindings() []exprcheck.Finding {
 	types := tc.typesWith(nil, nil, false)
 	for _, d := range tc.sharedReaders(nil) {
 		for _, f := range types.Check(d) {
-			if f.Fails || f.Type == exprcheck.UntypedColumn {
+			acceptsDuplicates := f.Type == exprcheck.ComparedAsText && f.Kind == resource.KindUnique
+			if f.Fails || f.Type == exprcheck.UntypedColumn || acceptsDuplicates {
 				a.findings = append(a.findings, f)
 			}
 		}

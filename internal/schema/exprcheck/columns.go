@@ -60,6 +60,8 @@ func sinkColumnUse(to *resource.To, sqlType string) use {
 	}
 	switch name {
 	case "":
+	case sinkTypes[u.sink]["text"]:
+		u.column = "text"
 	case "smallint", "int", "integer", "bigint", "int2", "int4", "int8":
 		u.column = "integer"
 	case "real", "double", "float", "float4", "float8":

@@ -22,6 +22,7 @@ const (
 	ResultType           = "result_type"
 	FieldRetyped         = "field_retyped"
 	UntypedColumn        = "untyped_column"
+	ComparedAsText       = "compared_as_text"
 	Unchecked            = evolution.FindingUnchecked
 	Ignored              = evolution.FindingIgnored
 )
@@ -65,6 +66,9 @@ func (f Finding) String() string { return f.Subject() + "; " + f.Remedy }
 func (f Finding) Message() *gestav1.BuildFinding {
 	return &gestav1.BuildFinding{Type: f.Type, Kind: f.Topic, Subject: f.Subject(), Remedy: f.Remedy, Fails: f.Fails}
 }
+
+// IsNotice reports whether a started build logs the finding although it does not fail.
+func (f Finding) IsNotice() bool { return f.IsAmbiguous || f.Type == ComparedAsText }
 
 func (f Finding) severity() int {
 	switch {

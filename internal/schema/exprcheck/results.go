@@ -69,6 +69,12 @@ func (a *analysis) checkResults(s *site) {
 	if isUntyped {
 		a.checkUntypedColumn(s)
 	}
+	if s.use.role == asClaim {
+		a.checkClaimedText(s)
+	}
+	if s.use.role == asSinkColumn && s.use.column == "text" {
+		a.checkTextColumn(s)
+	}
 	for _, f := range s.families() {
 		if isUntyped || s.use.role == asClaim || s.use.role == asColumns {
 			a.checkRetyped(s, f)
