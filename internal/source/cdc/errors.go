@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/source"
@@ -18,17 +17,12 @@ func IsClassified(err error) bool {
 	return err == nil || IsGap(err) || errors.As(err, new(*source.StopError)) || errors.Is(err, source.ErrReopen)
 }
 
-// SkipRemedy ends the message of a stop at changes that cannot be read. ForOutbox replaces it with outboxSkipRemedy.
-const SkipRemedy = "resync the source to continue after these changes"
+// SkipRemedy ends the message of a stop at changes that cannot be read.
+const SkipRemedy = "resync the source to continue after these changes. " +
+	"For an outbox, delete the source and apply it again without order_by, which loses the events of all unread rows"
 
-const outboxSkipRemedy = "delete the source and apply it again without order_by to continue with new rows. " +
-	"That loses the events of all rows that it has not read"
-
-// ForOutbox returns a classified error as it applies to an outbox, which cannot be resynced.
+// ForOutbox returns a classified error as it applies to an outbox, whose gaps a resync cannot repair.
 func ForOutbox(err error) error {
-	if errors.As(err, new(*source.StopError)) && strings.Contains(err.Error(), SkipRemedy) {
-		return &source.StopError{Message: strings.ReplaceAll(err.Error(), SkipRemedy, outboxSkipRemedy)}
-	}
 	var lost *source.GapError
 	if !errors.As(err, &lost) {
 		return err

@@ -97,12 +97,7 @@ func classify(err error, secrets redact.Redactor) error {
 
 // classify classifies an error for this source.
 func (cn *Connector) classify(err error) error {
-	return cn.withRemedy(classify(err, cn.secrets))
-}
-
-// withRemedy adapts the remedy of a classified error to this source.
-func (cn *Connector) withRemedy(err error) error {
-	if cn.outbox {
+	if err = classify(err, cn.secrets); cn.outbox {
 		return cdc.ForOutbox(err)
 	}
 	return err

@@ -89,8 +89,7 @@ func (f *feed) begin(ctx context.Context, schema *schemaTracker) {
 		}
 		cancel(err)
 		streamFailed := errorNumber(err) == errBinlogRead && !strings.Contains(err.Error(), "same server")
-		err = f.connector.failures.Check(f.position.String(), classify(err, f.connector.secrets), streamFailed)
-		f.queue.End(f.connector.withRemedy(err))
+		f.queue.End(f.connector.failures.Check(f.position.String(), f.connector.classify(err), streamFailed))
 	})
 }
 

@@ -70,12 +70,7 @@ func classify(err error, secrets redact.Redactor) error {
 
 // classify classifies an error for this source.
 func (c *Connector) classify(err error) error {
-	return c.withRemedy(classify(err, c.secrets))
-}
-
-// withRemedy adapts the remedy of a classified error to this source.
-func (c *Connector) withRemedy(err error) error {
-	if c.outbox {
+	if err = classify(err, c.secrets); c.outbox {
 		return cdc.ForOutbox(err)
 	}
 	return err

@@ -87,8 +87,7 @@ func (f *feed) begin(ctx context.Context) {
 			f.connector.stopped.Store(time.Now().UnixNano())
 		}
 		streamFailed := sqlState(err) != "" && !strings.HasPrefix(sqlState(err), "57")
-		err = f.connector.failures.Check(f.checkpoint.At.String(), classify(err, f.connector.secrets), streamFailed)
-		f.queue.End(f.connector.withRemedy(err))
+		f.queue.End(f.connector.failures.Check(f.checkpoint.At.String(), f.connector.classify(err), streamFailed))
 	})
 }
 
