@@ -61,8 +61,9 @@ func (tc *typeChecker) newFailures(
 		hasFailed := func(was exprcheck.Finding) bool { return was.Fails && was.Name == f.Name && was.Field == f.Field }
 		if f.Fails && !slices.ContainsFunc(before, hasFailed) {
 			f.Cause = "of a running build " + f.Cause
-			f.Remedy = "first deploy a view that reads the events both before and after the change, " +
-				"and change the schema or the descriptors in the next deployment"
+			f.Remedy = "first deploy a build that declares any new field, and whose view reads the events both before and after " +
+				"the change, as in 'has(data.OLD) ? data.OLD : data.NEW'; " +
+				"then change the schema or the descriptors in the next deployment"
 			findings = append(findings, f)
 		}
 	}

@@ -3,6 +3,7 @@ package exprcheck
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -61,7 +62,7 @@ type lostField struct {
 func (l lostField) check() Finding {
 	unread := l.unreadFields()
 	hasResult := len(l.later.result) > 0
-	if l.syntax.Contains(l.handlesAbsence) || hasResult && len(unread) == 0 {
+	if l.syntax.Contains(l.handlesAbsence) || l.followsMigration() || hasResult && len(unread) == 0 {
 		return Finding{}
 	}
 	f := notCovered(l.site, l.later, l.earlier, l.missed, l.found)
@@ -125,6 +126,46 @@ func (l lostField) handlesAbsence(n *filter.Syntax) bool {
 		return r.presence < declared.Dynamic && r.isWithin(n.Args[0])
 	})
 	return findsNew && (n.Name == "||" || testsPresence)
+}
+
+// followsMigration reports whether a migration renames the lost field, and the expression then reads the new name instead.
+// The earlier version may already declare that name.
+func (l lostField) followsMigration() bool {
+	s := l.later.topic.schemas[l.later.in.name]
+	if s == nil || !l.earlier.in.isSuperseded || l.missed.variable != "data" {
+		return false
+	}
+	steps, _ := s.migrationsFrom(l.earlier.in.version)
+	for _, r := range l.later.reads {
+		renames := func(m *resource.Migration) bool { return l.isRenamedTo(r, m) }
+		choosesIt := func(n *filter.Syntax) bool { return l.choosesInstead(r, n) }
+		if r.presence != declared.Absent && slices.ContainsFunc(steps, renames) && l.syntax.Contains(choosesIt) {
+			return true
+		}
+	}
+	return false
+}
+
+// isRenamedTo reports whether a migration computes a field from the lost one, which it drops.
+func (l lostField) isRenamedTo(r read, m *resource.Migration) bool {
+	value, isSet := m.Set[strings.TrimPrefix(r.path, "data.")]
+	if !isSet || !slices.Contains(m.Drop, strings.TrimPrefix(l.missed.path, "data.")) {
+		return false
+	}
+	syntax, err := filter.ParseSyntax(string(value))
+	return err == nil && l.earlier.try(syntax).finds(l.missed.path)
+}
+
+// choosesInstead reports whether a node has the form has(LOST) ? … : r, or has(r) ? r : LOST.
+func (l lostField) choosesInstead(r read, n *filter.Syntax) bool {
+	if !isCall("?:")(n) || n.Args[0].Form != filter.FormHas {
+		return false
+	}
+	if l.missed.node == n.Args[0] {
+		return r.isWithin(n.Args[2])
+	}
+	testsIt := slices.ContainsFunc(l.later.reads, func(test read) bool { return test.node == n.Args[0] && test.path == r.path })
+	return testsIt && r.isWithin(n.Args[1]) && l.missed.isWithin(n.Args[2])
 }
 
 func (r read) isWithin(n *filter.Syntax) bool {

@@ -1,6 +1,9 @@
 package exprcheck
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestAnAddedFieldDoesNotHideARename(t *testing.T) {
 	const first = "Saved 0: {by: string}"
@@ -39,5 +42,20 @@ func TestNewEventWithoutAnOwner(t *testing.T) {
 		{candidate: both}, {recorded: both, candidate: both}, {running: first, candidate: both, isOld: true},
 	} {
 		expect(t, d.catalog(t), "", `owners data.by`)
+	}
+}
+
+func TestRenameToAFieldThatIsAlreadyDeclared(t *testing.T) {
+	const first = "Saved 0: {by: string, author~: string, note~: string}"
+	const schema = "versions: {0: {json: {}}, 1: {json: {type: object}, migrate: {drop: [by], set: {author: %s}}}}"
+	bothNames := []string{`value has(data.by) ? data.by : data.author`, `value has(data.author) ? data.author : data.by`}
+	for _, candidate := range []string{first, first + ", Saved 1: {author: string, note~: string}"} {
+		c := deployment{candidate: candidate, schema: fmt.Sprintf(schema, "data.by")}.catalog(t).OfCandidate()
+		expect(t, c, "", bothNames...)
+		expect(t, c, VersionNotCovered, `value data.by + data.author`, `value has(data.by) ? data.by : data.note`,
+			`value has(data.note) ? data.author : data.by`, `value has(data.author) ? data.by : data.author`)
+
+		c = deployment{candidate: candidate, schema: fmt.Sprintf(schema, "data.note")}.catalog(t).OfCandidate()
+		expect(t, c, VersionNotCovered, bothNames...)
 	}
 }

@@ -149,6 +149,9 @@ func (a *analysis) checkVersions(s *site) {
 				if isAddition && m.in.lineage.isReshaped { // no test of the version could mark it as intended
 					continue
 				}
+				if (lostField{s, m, other, missed, found}).followsMigration() {
+					continue
+				}
 				worst = notCovered(s, m, other, missed, found)
 				worst.IsLoss = isLoss
 				break
