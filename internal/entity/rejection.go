@@ -3,6 +3,7 @@ package entity
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -25,12 +26,19 @@ func rejectionError(d *Decision) error {
 	code := truncate(d.Code, maxCodeBytes)
 	e := &errs.Error{Code: errs.Rejected, Message: truncate(d.Message, maxRejectionBytes/2), Details: make(map[string]string, min(len(d.Details), maxDetails)+1)}
 	room := maxRejectionBytes - len(code) - len(e.Message)
+	omitted := 0
 	for _, name := range slices.Sorted(maps.Keys(d.Details)) {
 		value := d.Details[name]
-		if room -= len(name) + len(value); room < 0 || len(e.Details) == maxDetails {
-			break
+		size := len(name) + len(value)
+		if size > room || len(e.Details) == maxDetails {
+			omitted++
+			continue
 		}
+		room -= size
 		e.Details[strings.ToValidUTF8(name, "\uFFFD")] = strings.ToValidUTF8(value, "\uFFFD")
+	}
+	if omitted > 0 {
+		e.Details["details_left_out"] = strconv.Itoa(omitted)
 	}
 	if code == string(errs.Invalid) && d.Details["field"] != "" {
 		e.Code = errs.Invalid

@@ -2,6 +2,7 @@ package entity
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -28,11 +29,19 @@ func TestLongRejections(t *testing.T) {
 				t.Errorf("%q: %q", name, value)
 			}
 		}
-		if size > maxRejectionBytes+maxTextBytes || len(e.Details) > maxDetails+1 || !utf8.ValidString(e.Message) || e.Message == "" {
+		if size > maxRejectionBytes+maxTextBytes || len(e.Details) > maxDetails+2 || !utf8.ValidString(e.Message) || e.Message == "" {
 			t.Errorf("%.20s: %d bytes, %d details, message %.20q", d.Code, size, len(e.Details), e.Message)
 		}
 		if e.Code == errs.Invalid && e.Details["field"] != "data.n" || e.Code == errs.Rejected && !strings.HasPrefix(d.Code, e.Details["rejection_code"]) {
 			t.Errorf("%v %v", e.Code, e.Details)
 		}
+	}
+}
+
+func TestRejectionOmitsOnlyTheOversizedDetail(t *testing.T) {
+	d := Decision{Code: "no", Details: map[string]string{"body": strings.Repeat("x", maxRejectionBytes), "id": "7"}}
+	want := map[string]string{"rejection_code": "no", "id": "7", "details_left_out": "1"}
+	if got := errs.As(rejectionError(&d)).Details; !maps.Equal(got, want) {
+		t.Errorf("got %.20q, want %q", got, want)
 	}
 }

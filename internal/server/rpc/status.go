@@ -93,7 +93,8 @@ func statusOf(e *errs.Error, maxBytes int) error {
 		}
 	}
 	if missing > 0 {
-		info.Metadata[omittedDetails] = strconv.Itoa(missing)
+		earlier, _ := strconv.Atoi(e.Details[omittedDetails]) // it is usually absent
+		info.Metadata[omittedDetails] = strconv.Itoa(earlier + missing)
 	}
 	detailed, err := status.New(codes.Code(errs.RowOf(e.Code).GRPC), message).WithDetails(info)
 	if err != nil {
@@ -102,11 +103,11 @@ func statusOf(e *errs.Error, maxBytes int) error {
 	return detailed.Err()
 }
 
-// byPriority returns the names of the details with the rejection code first, then by size, so that as many as possible
-// fit.
+// byPriority returns the names of the details with rejectionCode and omittedDetails first, then by size, so that as many
+// as possible fit.
 func byPriority(details map[string]string) []string {
 	size := func(name string) int {
-		if name == rejectionCode {
+		if name == rejectionCode || name == omittedDetails {
 			return 0
 		}
 		return len(name) + len(details[name])

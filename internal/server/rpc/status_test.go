@@ -97,3 +97,11 @@ func TestStatusRoundTrip(t *testing.T) {
 		}
 	}
 }
+
+func TestOmittedDetailsAddUp(t *testing.T) {
+	sent := errs.New(errs.Rejected, "no").With("details_left_out", "2").With("body", strings.Repeat("x", 10_000))
+	received, _ := FromStatus(ToStatus(sent))
+	if got := received.Details["details_left_out"]; got != "3" {
+		t.Errorf("got %q, want 3", got)
+	}
+}
