@@ -155,9 +155,9 @@ func mapsColumns(d *resource.Declaration, s *resource.Subscription) (found bool)
 
 // noteDeletions warns about a sink in which a tombstone can delete the rows of other streams.
 func (*subscriptionChecker) noteDeletions(_ context.Context, p *plan) {
-	all := p.after.resources(resource.KindSubscription)
+	sinks := sync.OnceValue(func() []rowscope.Sink { return rowscope.Sinks(p.after.resources(resource.KindSubscription)) })
 	for c, spec := range modified[*resource.Subscription](p) {
-		if warning := rowscope.Warning(c.Name, spec, all); warning != "" {
+		if warning := rowscope.Warning(c.Name, spec, sinks()); warning != "" {
 			c.note("warning: " + warning)
 		}
 	}

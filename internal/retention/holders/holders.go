@@ -32,8 +32,9 @@ type Options struct {
 
 // Finder implements the callbacks in retention.Options and retention.ErasureOptions that concern other features.
 type Finder struct {
-	o    Options
-	meta *meta.Meta
+	o            Options
+	meta         *meta.Meta
+	sinkWarnings sinkWarningCache
 }
 
 // New returns a Finder. The host must be open.

@@ -2,6 +2,7 @@ package holders
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
@@ -10,18 +11,47 @@ import (
 
 // SinkWarnings implements the field of retention.ErasureOptions.
 func (f *Finder) SinkWarnings(topic string) (all []retention.Warning) {
+	subscriptions, version, _ := f.meta.Resources(resource.KindSubscription)
+	warnings := f.sinkWarnings.get(subscriptions, version)
+	if len(warnings) == 0 {
+		return nil
+	}
 	topics := f.reachedByTombstones(topic)
-	subscriptions, _, _ := f.meta.Resources(resource.KindSubscription)
-	for _, r := range subscriptions {
-		s, err := r.Subscription()
-		if err != nil || !slices.ContainsFunc(topics, s.Reads) {
-			continue
-		}
-		if text := rowscope.Warning(r.Name, s, subscriptions); text != "" {
-			all = append(all, retention.Warning{Code: retention.WarnOtherRows, Text: text})
+	for _, w := range warnings {
+		if slices.ContainsFunc(topics, w.spec.Reads) {
+			all = append(all, retention.Warning{Code: retention.WarnOtherRows, Text: w.text})
 		}
 	}
 	return all
+}
+
+type sinkWarning struct {
+	spec *resource.Subscription
+	text string
+}
+
+// sinkWarningCache holds the warnings for one version of the resources, so that a deletion compiles no expressions.
+type sinkWarningCache struct {
+	mu       sync.Mutex
+	version  uint64
+	warnings []sinkWarning
+}
+
+func (c *sinkWarningCache) get(subscriptions []resource.Resource, version uint64) []sinkWarning {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if version == c.version {
+		return c.warnings
+	}
+	c.version = version
+	c.warnings = nil
+	sinks := rowscope.Sinks(subscriptions)
+	for _, s := range sinks {
+		if text := rowscope.Warning(s.Name, s.Spec, sinks); text != "" {
+			c.warnings = append(c.warnings, sinkWarning{s.Spec, text})
+		}
+	}
+	return c.warnings
 }
 
 // reachedByTombstones returns a topic and the derived topics to which its tombstones propagate.

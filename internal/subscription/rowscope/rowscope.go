@@ -11,10 +11,31 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
+// Sink is a subscription that writes to a table or to Redis.
+type Sink struct {
+	Name string
+	Spec *resource.Subscription
+}
+
+// Sinks parses the subscriptions that write to a table or to Redis, except for rebuilds.
+func Sinks(subscriptions []resource.Resource) (all []Sink) {
+	for _, r := range subscriptions {
+		if s, err := r.Subscription(); err == nil && isSink(r.Name, s) {
+			all = append(all, Sink{r.Name, s})
+		}
+	}
+	return all
+}
+
+func isSink(name string, s *resource.Subscription) bool {
+	_, isRebuild := subscription.RebuildTarget(name)
+	return !isRebuild && s.To != nil && s.To.TableMapping() != nil
+}
+
 // Warning describes how a tombstone can delete other streams' rows from a subscription's sink, and how to prevent it.
-// It returns "" if the definitions show no such risk. all lists every subscription.
-func Warning(name string, s *resource.Subscription, all []resource.Resource) string {
-	if _, isRebuild := subscription.RebuildTarget(name); isRebuild || s.To == nil || s.To.TableMapping() == nil {
+// It returns "" if the definitions show no such risk. all lists every sink.
+func Warning(name string, s *resource.Subscription, all []Sink) string {
+	if !isSink(name, s) {
 		return ""
 	}
 	columns := matchedColumns(s)
@@ -73,14 +94,11 @@ func missingVariables(s *resource.Subscription, columns []*filter.Value) (missin
 }
 
 // sharingSubscription returns the name of a subscription whose rows from other topics can match the columns, or "".
-func sharingSubscription(s *resource.Subscription, columns map[string]*filter.Value, all []resource.Resource) string {
-	for _, r := range all {
-		other, err := r.Subscription()
-		if _, isRebuild := subscription.RebuildTarget(r.Name); isRebuild || err != nil || other.To == nil {
-			continue
-		}
+func sharingSubscription(s *resource.Subscription, columns map[string]*filter.Value, all []Sink) string {
+	for _, sink := range all {
+		other := sink.Spec
 		if SameTable(s.To, other.To) && !slices.Equal(s.Patterns(), other.Patterns()) && !excludesRows(columns, other) {
-			return r.Name
+			return sink.Name
 		}
 	}
 	return ""

@@ -59,7 +59,7 @@ func TestSharedTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := Warning("a", s, all); strings.Contains(got, "subscription b") != warns {
+		if got := Warning("a", s, Sinks(all)); strings.Contains(got, "subscription b") != warns {
 			t.Errorf("%s: got %q", upsert, got)
 		}
 	}
