@@ -70,14 +70,16 @@ class Read:
     def received(self, data: bytes) -> None:
         frame = log_pb2.ReadResponse.FromString(data)
         self.policy.responded()
+        events = cast("Iterator[RecordedEvent]", iter(frame.events[:]))  # a list's iterator reports its length
+        remaining = None if self._remaining is None else max(self._remaining - len(frame.events), 0)
+        # No call may follow, because a signal's exception would leave the position ahead of the pending events.
         self._deadline = self._last = None
         self._position = frame.position or self._position
         self._live = self._live or frame.live
         if self._head is None or not self._request.backwards:
             self._previous_head, self._head = self._head, frame.head or self._head or ""
-        self.pending = cast("Iterator[RecordedEvent]", iter(frame.events[:]))  # a list's iterator reports its length
-        if self._remaining is not None:
-            self._remaining = max(self._remaining - len(frame.events), 0)
+        self.pending = events
+        self._remaining = remaining
 
     def ended(self) -> None:
         self._ended = True
@@ -91,7 +93,10 @@ class Read:
 
     def batch(self) -> Batch:
         """Hand out the pending events."""
-        return Batch(list(self.pending), self._position, self._live)
+        events: list[RecordedEvent] = []
+        batch = Batch(events, self._position, self._live)
+        events += self.pending  # last, so that a signal's exception in a call cannot lose them
+        return batch
 
     def failed(self, failure: AttemptFailed) -> float:
         """Return the time to wait before reconnecting, or raise the error that ends the read."""

@@ -21,6 +21,7 @@ from gestadb._constraints import ConstraintStatus
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
 from gestadb._errors import USER_ERRORS, AttemptFailed, GestaError, invalid
+from gestadb._interruption import reopening
 from gestadb._owners import OwnerErasure
 from gestadb._query import Params, QueryResult, Table
 from gestadb._resources import Effect
@@ -101,6 +102,7 @@ class Reader:
         """
         return self._read.head
 
+    @reopening
     def batches(self) -> Iterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
@@ -149,6 +151,7 @@ def _frames(transports: Transports[Threads], read: _read.Read) -> Generator[None
                 _sleep(read.failed(failure), read.overdue)
 
 
+@reopening
 def _events(transports: Transports[Threads], read: _read.Read) -> Iterator[RecordedEvent]:
     frames = _frames(transports, read)
     try:
@@ -723,6 +726,7 @@ class Client(BaseClient[Reader]):
     def _call(self, call: Call[T], send: Send = _unary) -> T:
         return cast(Threads, call.cluster.driver).call(call, send)
 
+    @reopening
     def _watch(self, query: _query.Query) -> Generator[QueryResult[Any], None, None]:
         policy = Reconnect(self._cluster, "live query")
         query.use_build(self._build_tables)
