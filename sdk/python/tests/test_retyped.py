@@ -53,3 +53,25 @@ def test_reply_is_the_same_after_a_restart(node, name):
     for expected in "0", str(10 / 3):
         with start(name, [entity], addrs=node.addr, timeout=TIMEOUT) as db:
             assert db.execute(entity, "k", Add(1)).reply == expected
+
+
+def test_view_has_a_state_that_takes_no_snapshot(node, name):
+    @dataclasses.dataclass
+    class State:
+        total: Decimal = 0
+
+    entity = counter(
+        name,
+        state=State,
+        decide=lambda *_: Decision([Added(1), Added(2)]),
+        fold=lambda state, event: State(state.total + event.amount),
+        snapshot_every=1,
+    )
+    total = 0
+    for view in f"{name}_early", f"{name}_late":
+        with start(name, [entity], addrs=node.addr, timeout=TIMEOUT) as db:
+            db.apply(f"{{kind: view, name: {view}, topic: {name}, with_state: true, columns: {{total: state.total}}}}")
+            for _ in range(3):
+                position = db.execute(entity, "k", Add(1)).position
+                total += 3
+                assert [int(row["total"]) for row in db.query(f"select total from {view}", after=position)] == [total]

@@ -4,11 +4,12 @@ import dataclasses
 import enum
 import json
 import os
+import pickle
 import subprocess
 import sys
 from collections import defaultdict
 from datetime import date, datetime
-from typing import Any
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import pydantic
@@ -85,6 +86,46 @@ def test_fixed_hash_seed_keeps_its_order():
     program = f"from gestadb import _codec; s = set({WORDS!r}); print(_codec.encode(s)[1].decode()); print(*s)"
     encoded, members = run_with_seed("1", "-c", program)
     assert json.loads(encoded) == members.split()
+
+
+def with_serializer(serialize, **fields):
+    return pydantic.create_model("R", x=(Annotated[Any, pydantic.PlainSerializer(serialize)], ...), **fields)
+
+
+@pytest.mark.parametrize("serialize", [sorted, repr, lambda members: type(members).__name__])
+def test_serializer_keeps_its_bytes_without_start(serialize):
+    value = with_serializer(serialize, numbers=(set[int], {16, 8, 1}))(x=set(WORDS))
+    assert _codec.encode(value)[1].decode() == value.model_dump_json()
+
+
+@pytest.mark.parametrize(("cls", "text"), [(set, "{1, 8, 16}"), (frozenset, "frozenset({1, 8, 16})")])
+def test_serializer_stores_no_class_of_the_sdk(cls, text):
+    model = with_serializer(lambda members: [str(members), b"gestadb" in pickle.dumps(members)])
+    _, data = _codec.encode(model(x=cls([16, 8, 1])), rules=Rules(started=True))
+    assert json.loads(data) == {"x": [text, False]}
+
+
+def test_object_that_is_its_own_copy_is_not_modified():
+    members = frozenset(WORDS)
+    value = dataclasses.make_dataclass("R", [("x", frozenset[str])], namespace={"__copy__": lambda self: self})(members)
+    _codec.encode(value, rules=Rules(started=True))
+    assert value.x is members
+
+
+def test_sets_that_the_annotations_do_not_name_are_sorted():
+    members = {16, 8, 1}
+    base = dataclasses.make_dataclass("Base", [])
+    derived = dataclasses.make_dataclass("Derived", [("x", set[int])], bases=(base,))
+    extensible = pydantic.create_model("Extensible", __config__={"extra": "allow"})
+    for annotation, item in [
+        (base, derived(members)),
+        (extensible, extensible(x=members)),
+        (list, [members]),
+        (tuple, (members,)),
+        (dict, {"x": members}),
+    ]:
+        value = dataclasses.make_dataclass("R", [("x", annotation)])(item)
+        assert b"[1,8,16]" in _codec.encode(value, rules=Rules(started=True))[1], annotation
 
 
 if __name__ == "__main__":

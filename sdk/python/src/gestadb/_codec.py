@@ -9,7 +9,7 @@ import functools
 import json
 import math
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from types import UnionType
 from typing import Any, Generic, TypeVar, Union, cast, get_args, get_origin
@@ -497,10 +497,37 @@ def mode_of(rules: Rules, default: Mode = Mode.STORE) -> Mode:
     return Mode.REVEAL if rules.reveal_hidden else default
 
 
+def with_sorted_sets(value: T, rules: Rules, declared: type[Any] | None = None) -> T:
+    """Prepare a value so that its sets have the same encoding in every process."""
+    if has_only_scalars(value) or not _may_have_sets(type(value)):
+        return value
+
+    def is_customized(classes: Iterable[type]) -> bool:
+        annotated = [cls for cls in classes if _is_class(cls) or hasattr(cls, "_fields")]
+        return any(_is_customized(cls) for cls in (declared, *annotated) if cls)
+
+    return sort_sets(value, rules.started, is_customized)
+
+
+def _may_have_sets(cls: type[Any]) -> bool:
+    try:
+        return not _is_class(cls) or codec_for(cls)._schema.may_have_sets
+    except Exception:  # encoding reports a class that pydantic cannot describe
+        return True
+
+
+def _is_customized(cls: type[Any]) -> bool:
+    try:
+        schema = codec_for(cls)._schema
+    except Exception:  # pydantic cannot describe the class on its own
+        return True
+    return schema.has_serializers or schema.has_exclusions
+
+
 def parameter(value: object, field: str, rules: Rules) -> Any:
     """Return a parameter of a query as dicts, lists and scalars, in the form in which an event would store it."""
     untyped = _Untyped(mode_of(rules), field)
-    complete = untyped.replace(_WRITER.read_ahead(sort_sets(value, rules.started), mode_of(rules)), ())
+    complete = untyped.replace(_WRITER.read_ahead(with_sorted_sets(value, rules), mode_of(rules)), ())
     lost = [finding for finding in untyped.findings if finding.effect is not Effect.EXPOSED]
     rules.report(lost, type(value), "the parameter of a query", field)
     return pydantic_core.to_jsonable_python(complete)
@@ -520,7 +547,7 @@ def encode(
     if declared and codec.content_type == _protobuf.CONTENT_TYPE and _protobuf.name_of(declared):
         codec = codec_for(declared)  # refuses another message, whose bytes the reader could misinterpret
     mode = mode_of(rules)
-    value = sort_sets(value, rules.started)
+    value = with_sorted_sets(value, rules, declared)
     encoded = None
     if declared and declared is not cls and codec.content_type == codec_for(declared).content_type == JSON:
         encoded = _encode_as(declared, value, mode)
@@ -563,7 +590,7 @@ def encode_reply(value: object, rules: Rules = DEFAULT, kind: str = "an entity")
         return "", b""
     cls: type = type(value)
     codec = codec_for(cls)
-    encoded = codec.encode_undeclared(sort_sets(value, rules.started), mode_of(rules, Mode.REPLY))
+    encoded = codec.encode_undeclared(with_sorted_sets(value, rules), mode_of(rules, Mode.REPLY))
     if encoded.findings:
         rules.report(encoded.findings, cls, f"the reply {cls.__name__} of {kind}")
     return codec.content_type, encoded.data

@@ -11,7 +11,7 @@ from typing import Any, Generic, TypeVar
 
 from gestadb import _protobuf
 from gestadb._actions import Action, write_action
-from gestadb._codec import JSON, Codec, codec_for, encode_reply, mode_of, redact
+from gestadb._codec import JSON, Codec, codec_for, encode_reply, mode_of, redact, with_sorted_sets
 from gestadb._compare import difference
 from gestadb._containers import changed_parts, has_templates, restore_classes
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
@@ -23,7 +23,6 @@ from gestadb._results import RecordedEvent, Snapshot
 from gestadb._retyped import retyped_scalars
 from gestadb._round_trip import Encoded
 from gestadb._schema import TYPE
-from gestadb._sets import sort_sets
 from gestadb._writes import set_attributes
 
 S = TypeVar("S")
@@ -304,7 +303,7 @@ class Entity(Generic[S, C, E]):
             into.schema_version = version
         codec: Codec[E] = codec_for(type(event))
         into.content_type = codec.content_type
-        encoded = codec.encode_and_read(sort_sets(event, self._rules.started), mode_of(self._rules))
+        encoded = codec.encode_and_read(with_sorted_sets(event, self._rules), mode_of(self._rules))
         if encoded.unreadable:
             raise self._unreadable(into.type, encoded)
         if encoded.findings:
@@ -344,7 +343,7 @@ class Entity(Generic[S, C, E]):
 
     def _encode_state(self, state: S, check_classes: bool = True) -> tuple[Encoded, list[Finding]]:
         """Encode a state, and return what it loses. Only a state that loses nothing may become a snapshot."""
-        encoded = self._state.round_trip(sort_sets(state, self._rules.started), mode_of(self._rules))
+        encoded = self._state.round_trip(with_sorted_sets(state, self._rules, self._state._cls), mode_of(self._rules))
         exposed = [finding for finding in encoded.findings if finding.effect is Effect.EXPOSED]
         lost = [finding for finding in encoded.findings if finding.effect is not Effect.EXPOSED]
         equal = False

@@ -5,7 +5,8 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from gestadb._compare import SCALARS, Attribute, fields_of, has_only_scalars, parts_of
+from gestadb._bulk import parts_by_class
+from gestadb._compare import Attribute, fields_of, parts_of
 
 
 def has_iterator(value: Any) -> bool:
@@ -15,39 +16,17 @@ def has_iterator(value: Any) -> bool:
 
 def unprepared_parts(value: Any) -> list[Any]:
     """Return the iterators in a value, and the OrderedDicts whose order pydantic would lose in a dict field."""
-    return [part for part in composite_parts(value) if type(part) not in (dict, list) and _is_unprepared(part)]
+    found = []
+    for cls, parts in parts_by_class(value).items():
+        if cls not in (dict, list, tuple) and fields_of(cls) is None:
+            found += [part for part in parts if _is_unprepared(part)]
+    return found
 
 
 def _is_unprepared(part: Any) -> bool:
     if isinstance(part, OrderedDict):
         return list(part) != list(dict.keys(part))  # after move_to_end
     return fields_of(part.__class__) is None and isinstance(part, Iterator)
-
-
-def composite_parts(value: Any) -> list[Any]:
-    """Return the parts of a value, except for common scalars and the records that have only those."""
-    found: list[Any] = []
-    pending = [value]
-    seen = set()
-    for part in pending:
-        cls = type(part)
-        if cls in SCALARS or id(part) in seen or (cls is not dict and has_only_scalars(part)):
-            continue
-        seen.add(id(part))
-        found.append(part)
-        if cls is dict:
-            items = part.values()
-        elif cls in (list, set, frozenset):
-            items = part
-        elif (fields := fields_of(part.__class__)) is not None:
-            items = [getattr(part, name, None) for name in fields]
-        elif isinstance(part, Iterator):
-            continue
-        else:
-            items = [item for _, item in parts_of(part) or ()]
-        if not SCALARS.issuperset(map(type, items)):
-            pending.extend(items)
-    return found
 
 
 def replace_parts(value: Any, replace: Callable[[Any], Any], skipped: Callable[[Any], set[str]]) -> Any:

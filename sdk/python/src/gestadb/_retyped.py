@@ -2,20 +2,22 @@
 
 from collections.abc import Iterable, Mapping
 from collections.abc import Set as AbstractSet
+from itertools import chain
 from typing import Any
 
-from gestadb._compare import SCALARS, Path, has_only_scalars, parts_of
+from gestadb._bulk import items_of
+from gestadb._compare import SCALARS, Path, parts_of
 from gestadb._findings import Effect, Finding
 
 
 def retyped_scalars(state: Any, loaded: Any) -> list[Finding]:
     """Compare a state with an equal one from a snapshot. As in Python's type system, an int counts as a float."""
+    if _has_same_types(state, loaded):
+        return []
     findings = []
     seen = set()
     pending: list[tuple[Any, Any, Path]] = [(state, loaded, ())]
     for part, other, path in pending:
-        if _has_same_scalar_types(part, other):
-            continue
         parts = parts_of(part)
         if parts is None:
             if type(part) is not type(other) and (type(part), type(other)) != (int, float):
@@ -30,18 +32,28 @@ def _may_differ(part: Any, other: Any) -> bool:
     return type(part) is not type(other) or type(part) not in SCALARS
 
 
-def _has_same_scalar_types(part: Any, other: Any) -> bool:
-    """Accept a flat record or collection in bulk, because a started client checks every state."""
-    if type(part) is not type(other):
-        return False
-    if has_only_scalars(part):
-        part, other = vars(part), vars(other)
-    if type(part) is dict:
-        part, other = [*part, *part.values()], [*other, *other.values()]
-    if type(part) not in (list, tuple, set, frozenset):
-        return False
-    types = list(map(type, part))
-    return SCALARS.issuperset(types) and types == list(map(type, other))
+def _has_same_types(state: Any, loaded: Any) -> bool:
+    """Accept most states in bulk, because a started client checks every state. If in doubt, return False."""
+    seen: set[int] = set()
+    pending = [([state], [loaded])]
+    for parts, others in pending:
+        if len(parts) != len(others):
+            return False
+        for cls, other_class in set(zip(map(type, parts), map(type, others), strict=True)) - {(int, float)}:
+            if cls is not other_class:
+                return False
+            if cls in SCALARS:
+                continue
+            written: list[Any] = [part for part in parts if type(part) is cls]
+            read: list[Any] = [other for other in others if type(other) is cls]
+            if items := items_of(cls, read):
+                if not seen.isdisjoint(map(id, read)):  # possibly a cycle
+                    return False
+                seen.update(map(id, read))
+                pending.append((items_of(cls, written), items))
+            if issubclass(cls, Mapping):
+                pending.append(([*chain(*written)], [*chain(*read)]))
+    return True
 
 
 def _pairs(part: Any, parts: Iterable[tuple[Any, Any]], other: Any) -> list[tuple[Any, Any, Any]]:

@@ -39,6 +39,12 @@ _CHILDREN = (
     *("choices", "definitions", "fields", "steps", "serialization", "arguments_schema", "extras_schema"),
     *("json_schema", "python_schema", "lax_schema", "strict_schema", "return_schema"),
 )
+_NOT_SETS = (
+    *CLASSES,
+    *("model-fields", "model-field", "dataclass-args", "dataclass-field", "definitions", "definition-ref"),
+    *("default", "nullable", "union", "tagged-union", "list", "tuple", "dict", "literal", "enum"),
+    *("none", "bool", "int", "float", "decimal", "str", "bytes", "uuid", "date", "time", "datetime", "timedelta"),
+)
 _building = threading.Lock()
 
 
@@ -55,6 +61,7 @@ class Schema:
         self.has_exclusions = self.has_serializers = self.has_private = self.has_typed_dicts = self._has_as_any = False
         self.has_iterables = False
         self.has_frozensets = False
+        self._allows_sets = False
         self.typed_dict_keys: set[str] = set()
         self._has_unread_members = False
         self.has_unread_keys = False
@@ -65,6 +72,11 @@ class Schema:
             self._has_as_any or self.has_exclusions or self.has_serializers
         )
         """Whether pydantic may write a declared dataclass without regard to its annotations."""
+
+    @property
+    def may_have_sets(self) -> bool:
+        """Whether a value that matches its annotations can contain a set. A subclass can add any field."""
+        return self._allows_sets or any(map(type.__subclasses__, self._classes))
 
     @property
     def reader(self) -> SchemaValidator:
@@ -138,6 +150,7 @@ class Schema:
             self.typed_dict_keys.update(node["fields"])
         self.has_iterables |= node["type"] == "generator"
         self.has_frozensets |= node["type"] == "frozenset"
+        self._allows_sets |= node["type"] not in _NOT_SETS or config.get("extra_fields_behavior") == "allow"
         self.has_unions |= node["type"] == "union"
         self.has_secrets |= is_secret(node) or may_exclude(node)
         self.has_decimals |= node["type"] == "decimal"

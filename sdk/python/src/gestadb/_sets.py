@@ -5,45 +5,67 @@ import math
 import os
 import sys
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from collections.abc import Set as AbstractSet
 from datetime import date, time
 from enum import Enum
 from pathlib import PurePath
 from typing import Any, TypeVar
 
-from gestadb._compare import SCALARS, SECRETS, fields_of, has_only_scalars, parts_of
-from gestadb._iterators import composite_parts, with_changes
+from gestadb._bulk import parts_by_class
+from gestadb._compare import SCALARS, SECRETS, fields_of, parts_of
+from gestadb._iterators import with_changes
 
 T = TypeVar("T")
 
 _HAS_RANDOM_SEED = bool(sys.flags.ignore_environment) or not os.environ.get("PYTHONHASHSEED", "").isdigit()
 
 
-class _SortedSet(set[Any]):
+class _Sorted:
+    """Iterates in order. A serializer that prints or pickles it must store a plain set."""
+
     def __iter__(self) -> Iterator[Any]:
-        return _in_order(super().__iter__())
+        plain: Any = original_class(self)
+        return _in_order(plain.__iter__(self))
+
+    def __repr__(self) -> str:
+        members = ", ".join(map(repr, self))
+        if not members:
+            return repr(original_class(self)())
+        return f"{{{members}}}" if isinstance(self, set) else f"frozenset({{{members}}})"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return original_class(self), (list(self),)
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Any:
+        return _SORTED[original_class(self)](copy.deepcopy(list(self), memo))
 
 
-class _SortedFrozenset(frozenset[Any]):
-    def __iter__(self) -> Iterator[Any]:
-        return _in_order(super().__iter__())
+class _SortedSet(_Sorted, set[Any]):
+    pass
+
+
+class _SortedFrozenset(_Sorted, frozenset[Any]):
+    pass
 
 
 _SORTED: dict[type, type] = {set: _SortedSet, frozenset: _SortedFrozenset}
 _PLAIN = {replacement: plain for plain, replacement in _SORTED.items()}
 
 
-def sort_sets(value: T, always: bool) -> T:
+def sort_sets(value: T, always: bool, is_customized: Callable[[Iterable[type]], bool]) -> T:
     """Return a value for the encoder in which sets iterate in order. The original is not modified.
 
     Unless `always` is set, a value that has the same bytes in every process keeps them: they may have been stored.
+    That may be any value whose classes customize their encoding, for example by sorting or excluding a set.
     """
-    is_flat = SCALARS.issuperset(map(type, value.values())) if isinstance(value, dict) else has_only_scalars(value)
-    if is_flat:
+    if isinstance(value, dict) and SCALARS.issuperset(map(type, value.values())):
         return value
-    sets = [part for part in composite_parts(value) if type(part) in _SORTED and len(part) > 1]
-    if not sets or not (always or any(map(_has_random_order, sets))):
+    parts = parts_by_class(value)
+    sets = [part for cls in _SORTED for part in parts.get(cls, ()) if len(part) > 1]
+    if not sets:
+        return value
+    if not always and (not any(map(_has_random_order, sets)) or is_customized(parts)):
         return value
     replaced: T = _replace(value, {})
     return replaced
@@ -51,7 +73,7 @@ def sort_sets(value: T, always: bool) -> T:
 
 def sort_like(value: T, original: object) -> T:
     """Sort the sets of a value that validation has rebuilt, if those of the original were sorted."""
-    return sort_sets(value, always=any(type(part) in _PLAIN for part in composite_parts(original)))
+    return value if _PLAIN.keys().isdisjoint(parts_by_class(original)) else _replace(value, {})
 
 
 def original_class(value: object) -> type:
@@ -95,11 +117,15 @@ def _rebuild(value: Any, changes: dict[Any, Any]) -> Any:
     if not changes or isinstance(value, Enum):
         return value
     try:
-        if isinstance(value, tuple) or fields_of(value.__class__) is not None:
+        if type(value) is tuple or (isinstance(value, tuple) and hasattr(value, "_make")):
+            return with_changes(value, changes)
+        copied = copy.copy(value)
+        if copied is value:
+            return value
+        if fields_of(value.__class__) is not None:
             return with_changes(value, changes)
         if not isinstance(value, (dict, list, deque)):  # a copy may share its storage with the original
             return value
-        copied = copy.copy(value)
         for step, item in changes.items():
             copied[step] = item
     except Exception:  # the application's class is immutable, or cannot be copied
