@@ -207,7 +207,7 @@ public final class EntityBuilder<S, C, E> {
                 Map.copyOf(oldStates),
                 attributes);
         var definition = new Definition<>(kind.build(), parts);
-        definition.encodeExistingState(initial.get(), 0); // fails at startup if the state cannot be read back
+        definition.encodeExistingState(initial.get(), 0, false); // fails at startup if the state cannot be read back
         return definition;
     }
 

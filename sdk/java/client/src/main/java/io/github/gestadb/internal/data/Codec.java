@@ -75,6 +75,11 @@ public abstract class Codec<T> {
         return VariantTags.add(reply, encodePlain(reply)).payload(started);
     }
 
+    /** Returns the codec for the states of a started handler, which sorts more sets than release 0.5 does. */
+    public Codec<T> started() {
+        return this;
+    }
+
     /** Encodes a value. The paths in errors start with {@code root}. */
     public abstract Encoded<T> encode(String root, T value);
 

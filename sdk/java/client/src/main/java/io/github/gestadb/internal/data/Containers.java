@@ -17,8 +17,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.Spliterator;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.PriorityBlockingQueue;
 import java.util.concurrent.atomic.AtomicReference;
@@ -36,6 +38,7 @@ final class Containers {
             named("java.util.*(Unmodifiable.*|Map.*(KeySet|Values|EntrySet|SubMap))");
     private static final ClassValue<Boolean> READ_ONLY =
             named("(java.util|kotlin|com.google).*(Immutable|Unmodifiable|Empty|Singleton|Arrays|Builder).*");
+    private static final ClassValue<Boolean> HASH_SPLITERATOR = named("java.util.*HashMap.*Spliterator");
 
     private Containers() {}
 
@@ -129,6 +132,28 @@ final class Containers {
 
     static boolean isHashed(Object container) {
         return container.getClass() == HashMap.class || container.getClass() == HashSet.class;
+    }
+
+    /** Reports whether a set is one of the JDK's hash tables, or a view of one. A view forwards these calls. */
+    static boolean hasHashOrder(Set<?> set) {
+        if (!Types.isBuiltIn(set.getClass())) {
+            return false;
+        }
+        Spliterator<?> elements = set.spliterator();
+        if (elements.hasCharacteristics(Spliterator.ORDERED) || set instanceof SortedSet) {
+            return false;
+        }
+        return HASH_SPLITERATOR.get(elements.getClass()) || refusesNull(set);
+    }
+
+    /** Distinguishes Set.of and Map.of from the sets that have an order but do not report it, such as EnumSet. */
+    private static boolean refusesNull(Set<?> set) {
+        try {
+            var unused = set.contains(null);
+            return false;
+        } catch (NullPointerException e) {
+            return true;
+        }
     }
 
     /** Reports whether a container never changes. A read-only one may be a view of one that does. */

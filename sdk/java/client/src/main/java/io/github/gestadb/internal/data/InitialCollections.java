@@ -25,10 +25,12 @@ import tools.jackson.databind.PropertyName;
  */
 final class InitialCollections {
     private final boolean state;
+    private final boolean started;
     private final Visited visited = new Visited();
 
-    private InitialCollections(boolean state) {
+    private InitialCollections(boolean state, boolean started) {
         this.state = state;
+        this.started = started;
     }
 
     /** Decodes a value. {@code initial} creates the initial state if the value is an entity's state. */
@@ -38,14 +40,16 @@ final class InitialCollections {
 
     static @Nullable Object read(
             ObjectReader reader, Function<ObjectReader, Object> decode, @Nullable Supplier<?> initial) {
+        boolean started = Boolean.TRUE.equals(reader.getAttributes().getAttribute(StableOrder.STARTED));
         try {
-            return restore(decode.apply(reader), initial);
+            return restore(decode.apply(reader), initial, started);
         } catch (JacksonException e) {
             boolean needsComparator = e.getCause() instanceof ClassCastException;
             if (!needsComparator) {
                 throw e;
             }
-            Object value = restore(decode.apply(reader.withAttribute(SortedCollections.PROVISIONAL, true)), initial);
+            Object value =
+                    restore(decode.apply(reader.withAttribute(SortedCollections.PROVISIONAL, true)), initial, started);
             if (lacksComparator(value, new Visited())) {
                 throw e;
             }
@@ -66,12 +70,12 @@ final class InitialCollections {
                 .anyMatch(slot -> !slot.member().ignored() && lacksComparator(slot.get(value), visited));
     }
 
-    private static @Nullable Object restore(@Nullable Object value, @Nullable Supplier<?> initial) {
+    private static @Nullable Object restore(@Nullable Object value, @Nullable Supplier<?> initial, boolean started) {
         if (value == null || Layout.isImmutable(value)) {
             return value;
         }
         Prototype prototype = initial == null ? null : Prototype.of(initial.get(), initial.get());
-        return new InitialCollections(initial != null).visit(value, prototype, value.getClass(), "content");
+        return new InitialCollections(initial != null, started).visit(value, prototype, value.getClass(), "content");
     }
 
     /** Returns a value or its replacement. {@code owner} and {@code field} identify it in warnings. */
@@ -256,9 +260,7 @@ final class InitialCollections {
             return false;
         }
         Object[] stored = Containers.keys(decoded).toArray();
-        boolean writtenByTable = state
-                && Arrays.equals(
-                        stored, StableOrder.sort(Containers.keys(decoded)).toArray());
+        boolean writtenByTable = state && StableOrder.isWrittenOrder(Containers.keys(decoded), started);
         return !writtenByTable && !Arrays.equals(stored, Containers.keys(target).toArray());
     }
 

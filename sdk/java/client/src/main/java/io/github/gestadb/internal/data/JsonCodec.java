@@ -23,6 +23,7 @@ final class JsonCodec extends Codec<Object> {
     private static final Function<Class<?>, Shape> SHAPES = Json.cache(Shape::of);
     private static final Function<Class<?>, ObjectWriter> UNCONVERTED =
             Json.cache(type -> Json.createUnconverted().writerFor(type));
+    private static final Function<Class<?>, JsonCodec> STARTED = Json.cache(type -> new JsonCodec(type, true));
 
     private final Class<?> type;
     private final ObjectReader reader;
@@ -30,10 +31,19 @@ final class JsonCodec extends Codec<Object> {
     private final ObjectWriter writer;
 
     JsonCodec(Class<?> type) {
+        this(type, false);
+    }
+
+    private JsonCodec(Class<?> type, boolean started) {
         this.type = type;
-        this.reader = Json.mapper().readerFor(type);
+        this.reader = Json.mapper().readerFor(type).withAttribute(StableOrder.STARTED, started);
         this.commandReader = reader.withAttribute(RequiredPrimitives.ENFORCED, true);
-        this.writer = Json.mapper().writerFor(type);
+        this.writer = Json.mapper().writerFor(type).withAttribute(StableOrder.STARTED, started);
+    }
+
+    @Override
+    public Codec<Object> started() {
+        return STARTED.apply(type);
     }
 
     @Override
@@ -122,7 +132,8 @@ final class JsonCodec extends Codec<Object> {
             if (!(e.getCause() instanceof Refusal refusal)) {
                 throw e;
             }
-            Encoded<Object> unconverted = encode(UNCONVERTED.apply(type), "state", state, initial);
+            Encoded<Object> unconverted =
+                    encode(UNCONVERTED.apply(type).with(writer.getAttributes()), "state", state, initial);
             // The exception's path may contain a map's key, so the warning omits it.
             String problem = "callers, views and sinks receive this state unconverted: " + refusal.getOriginalMessage();
             Warnings.once(type, problem, problem);

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.databind.BeanDescription;
@@ -31,6 +32,9 @@ import tools.jackson.databind.type.MapType;
  * repeated request, and a recomputed snapshot, by its bytes.
  */
 final class StableOrder extends ValueSerializerModifier {
+    /** The attribute of a reader or writer that is true for the states of a started handler. */
+    static final Object STARTED = new Object();
+
     private static final long serialVersionUID = 1;
     private static final int MAX_DEPTH = 6;
     private static final List<Class<?>> RANDOMIZED = List.of(
@@ -57,7 +61,10 @@ final class StableOrder extends ValueSerializerModifier {
 
     /** Jackson selects a serializer by the declared type, such as Map, if the elements are polymorphic. */
     private static ValueSerializer<?> sorting(JavaType type, ValueSerializer<?> standard) {
-        return RANDOMIZED.stream().anyMatch(type::isTypeOrSuperTypeOf) ? new Sorting(type, standard) : standard;
+        Class<?> raw = type.getRawClass();
+        boolean isView = Set.class.isAssignableFrom(raw) && Types.isBuiltIn(raw) && raw.getEnclosingClass() != null;
+        boolean mayBeRandomized = RANDOMIZED.stream().anyMatch(type::isTypeOrSuperTypeOf);
+        return mayBeRandomized || (isView && Json.isStandard(standard)) ? new Sorting(type, standard) : standard;
     }
 
     static Object ordered(Object container) {
@@ -77,8 +84,35 @@ final class StableOrder extends ValueSerializerModifier {
         return RANDOMIZED.contains(values.getClass()) ? sort(values) : values;
     }
 
-    static List<?> sort(Collection<?> values) {
+    /** Reports whether elements are in the order in which a hash table is written. The writer may predate start. */
+    static boolean isWrittenOrder(Collection<?> values, boolean started) {
+        List<?> stored = new ArrayList<>(values);
+        return stored.equals(sort(values)) || (started && stored.equals(sortBy(values, StableOrder::stableText)));
+    }
+
+    private static List<?> sort(Collection<?> values) {
         return sortBy(values, value -> printsIdentity(value) ? describe(value, 0) : String.valueOf(value));
+    }
+
+    /** Returns the key by which a started handler sorts. It is that of release 0.5 unless that one can vary. */
+    private static String stableText(@Nullable Object value) {
+        return textMayVary(value, 0) ? describe(value, 0) : String.valueOf(value);
+    }
+
+    /** The class of a nested set or map does not count, because a snapshot may change it. */
+    private static boolean textMayVary(@Nullable Object value, int depth) {
+        if (value == null || Types.isCommonScalar(value) || value instanceof Enum || depth == MAX_DEPTH) {
+            return false;
+        }
+        boolean hasKeys = value instanceof Set || value instanceof Map;
+        if (printsIdentity(value) || (hasKeys && Containers.keys(value).size() > 1)) {
+            return true;
+        }
+        if (Layout.of(value).kind() == Layout.Kind.CONTAINER) {
+            return Arrays.stream(Containers.content(value)).anyMatch(part -> textMayVary(part, depth + 1));
+        }
+        return !Types.isPlatform(value.getClass())
+                && storedSlots(Layout.of(value)).anyMatch(slot -> textMayVary(slot.get(value), depth + 1));
     }
 
     /** Sorts values so that equal content has the same position, whatever their toString and equals do. */
@@ -118,14 +152,17 @@ final class StableOrder extends ValueSerializerModifier {
         if (Types.isPlatform(value.getClass()) || value instanceof Enum) {
             return Arrays.deepToString(new Object[] {value});
         }
-        boolean hasProperties = layout.slots().stream().anyMatch(Layout.Slot::stored);
         return value.getClass().getName()
-                + layout.slots().stream()
-                        .filter(slot ->
-                                hasProperties ? slot.stored() : !slot.member().ignored())
-                        .filter(slot -> !slot.member().field().isAnnotationPresent(JsonBackReference.class))
+                + storedSlots(layout)
                         .map(slot -> describe(slot.get(value), depth + 1))
                         .toList();
+    }
+
+    private static Stream<Layout.Slot> storedSlots(Layout layout) {
+        boolean hasProperties = layout.slots().stream().anyMatch(Layout.Slot::stored);
+        return layout.slots().stream()
+                .filter(slot -> hasProperties ? slot.stored() : !slot.member().ignored())
+                .filter(slot -> !slot.member().field().isAnnotationPresent(JsonBackReference.class));
     }
 
     private static final class Sorting extends StdContainerSerializer<Object> {
@@ -151,7 +188,12 @@ final class StableOrder extends ValueSerializerModifier {
 
         @Override
         public void serialize(Object value, JsonGenerator output, SerializationContext context) {
-            standard.serialize(ordered(value), output, context);
+            boolean started = Boolean.TRUE.equals(context.getAttribute(STARTED));
+            if (started && value instanceof Set<?> set && set.size() > 1 && Containers.hasHashOrder(set)) {
+                standard.serialize(sortBy(set, StableOrder::stableText), output, context);
+            } else {
+                standard.serialize(ordered(value), output, context);
+            }
         }
 
         @Override

@@ -303,13 +303,18 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
     }
 
     /** Encodes a state. Its type is marked if it has lost the value of an ignored field. */
-    public EntityState encodeState(S state, long revision) {
-        return entityState(Codec.<S>of(parts.stateClass()).encodeState(state, this::initial), revision);
+    public EntityState encodeState(S state, long revision, boolean started) {
+        return entityState(stateCodec(started).encodeState(state, this::initial), revision);
     }
 
     /** Encodes a state that has no new events. One that needs a Jackson 2 converter is marked instead of refused. */
-    public EntityState encodeExistingState(S state, long revision) {
-        return entityState(Codec.<S>of(parts.stateClass()).encodeExistingState(state, this::initial), revision);
+    public EntityState encodeExistingState(S state, long revision, boolean started) {
+        return entityState(stateCodec(started).encodeExistingState(state, this::initial), revision);
+    }
+
+    private Codec<S> stateCodec(boolean started) {
+        Codec<S> codec = Codec.of(parts.stateClass());
+        return started ? codec.started() : codec;
     }
 
     private EntityState entityState(Codec.Encoded<S> encoded, long revision) {
@@ -328,12 +333,16 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
     }
 
     public S decodeState(EntityState state) {
+        return decodeState(state, false);
+    }
+
+    S decodeState(EntityState state, boolean started) {
         StateType own = declaration.getState();
         if (!isComplete(state) && !state.getType().equals(own.getName() + INCOMPLETE)) {
             throw Wire.invalid("state", "cannot decode a state of type " + state.getType() + " as " + own.getName());
         }
         if (state.getVersion() == own.getVersion()) {
-            return Codec.<S>of(parts.stateClass()).decodeState(state.getContentType(), state.getData(), this::initial);
+            return stateCodec(started).decodeState(state.getContentType(), state.getData(), this::initial);
         }
         Function<Data, S> upgrade = parts.oldStates().get(state.getVersion());
         if (upgrade == null) {

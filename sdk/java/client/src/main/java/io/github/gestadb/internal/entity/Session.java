@@ -72,7 +72,7 @@ public final class Session<S, C, E> {
         this.key = key;
         this.id = id;
         this.started = started;
-        this.state = snapshot == null ? kind.initial() : kind.decodeState(snapshot);
+        this.state = snapshot == null ? kind.initial() : kind.decodeState(snapshot, started);
         this.revision = snapshot == null ? 0 : snapshot.getRevision();
         this.snapshotRevision = revision;
     }
@@ -99,8 +99,9 @@ public final class Session<S, C, E> {
 
     /** Encodes the state. An incomplete one is marked only if the server would load the entity from it. */
     public EntityState encode(boolean reusable) {
-        EntityState encoded =
-                hasNewEvents ? kind.encodeState(state, revision) : kind.encodeExistingState(state, revision);
+        EntityState encoded = hasNewEvents
+                ? kind.encodeState(state, revision, started)
+                : kind.encodeExistingState(state, revision, started);
         verified = hasNewEvents;
         String unmarked = kind.declaration().getState().getName();
         return reusable ? encoded : encoded.toBuilder().setType(unmarked).build();

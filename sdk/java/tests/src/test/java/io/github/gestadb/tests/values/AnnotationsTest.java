@@ -278,7 +278,7 @@ class AnnotationsTest {
     @Test
     void warnsThatAStateIsReadWithoutItsConverter() {
         record Patient(@Scrambled String name) {}
-        Handler.kind(() -> new Patient("")).encodeExistingState(new Patient("secret"), 1);
+        Handler.kind(() -> new Patient("")).encodeExistingState(new Patient("secret"), 1, false);
         log.assertWarnings("is ignored", "views and sinks receive this state unconverted");
     }
 }

@@ -123,7 +123,7 @@ class BeansTest {
         var game = new Game();
         assertEquals("{\"round\":0}", Data.of(game).text());
         var kind = Handler.kind(Game::new);
-        assertFalse(kind.isComplete(kind.encodeState(game, 1)));
+        assertFalse(kind.isComplete(kind.encodeState(game, 1, false)));
         game.notes.write("a visible difference");
         assertThrows(GestaException.class, () -> Data.of(game));
         log.assertWarnings("in dice", "in mapper", "in notes");

@@ -92,8 +92,10 @@ class GeneratedClassesTest {
                     i % 4 == 3);
             assertTrue(undone, "change " + i + " needed a reload");
         }
-        String json =
-                Handler.kind(initial).encodeState(sample.get(), 1).getData().toStringUtf8();
+        String json = Handler.kind(initial)
+                .encodeState(sample.get(), 1, false)
+                .getData()
+                .toStringUtf8();
         checkMissingPrimitives(generated, type, json);
         checkDeclaredType(generated, type, json);
     }

@@ -45,7 +45,7 @@ final class Handler {
 
     static <S> S reload(Supplier<S> initial, S state) {
         var kind = kind(initial);
-        EntityState snapshot = kind.encodeState(state, 1);
+        EntityState snapshot = kind.encodeState(state, 1, false);
         assertTrue(kind.isComplete(snapshot), "the state takes no snapshot");
         return kind.decodeState(snapshot);
     }
