@@ -27,31 +27,55 @@ type bufferRead struct {
 	deadline   time.Time
 
 	states []*decidedState // one for each event that has been looked up; nil if it needs a fold
-	load   statebatch.Load
 	done   chan struct{}
 }
 
-// DecidedStates returns the buffered states of a query, with nil for the others, and the load of the kind's
-// commands. It also makes later decisions include their states. q.Version must be set, and end is the end of the shard's
-// log. The states are converted to JSON, and background and forExpressions are as in Call.
+// DecidedStates returns the buffered states of a query, with nil for the others. It also makes later decisions include
+// their states. q.Version must be set, and end is the end of the shard's log. The states are converted to JSON, and
+// background and forExpressions are as in Call.
 func (d *Dispatcher) DecidedStates(
 	q statebatch.Query, end statebatch.Mark, background, forExpressions bool,
-) (states []*event.State, load statebatch.Load, err error) {
-	states = make([]*event.State, 0, len(q.Events))
+) ([]*event.State, error) {
+	states := make([]*event.State, 0, len(q.Events))
 	for q.Events = range slices.Chunk(q.Events, maxBufferReadEvents) {
 		r := &bufferRead{query: q, end: end, background: background, done: make(chan struct{})}
 		d.runOnLoop(func(c *Core) { c.folds.readBuffer(r) })
 		select {
 		case <-r.done:
 		case <-d.ctx.Done():
-			return nil, load, errs.New(errs.Unavailable, "the node is shutting down; retry").With("reason", "draining")
+			return nil, errs.New(errs.Unavailable, "the node is shutting down; retry").With("reason", "draining")
 		}
-		load = r.load
 		for _, s := range r.states {
 			states = append(states, d.decidedAsJSON(s, forExpressions))
 		}
 	}
-	return states, load, nil
+	return states, nil
+}
+
+// CommandLoad returns the load that competes with the folds of a kind's state version. It is zero after shutdown.
+func (d *Dispatcher) CommandLoad(kind string, version uint32) statebatch.Load {
+	result := make(chan statebatch.Load, 1)
+	d.runOnLoop(func(c *Core) { result <- c.folds.commandLoad(kind, version) })
+	select {
+	case load := <-result:
+		return load
+	case <-d.ctx.Done():
+		return statebatch.Load{}
+	}
+}
+
+func (fr *foldRunner) commandLoad(kind string, version uint32) (load statebatch.Load) {
+	k := fr.entities.kinds[kind]
+	if k == nil {
+		return load
+	}
+	load.Commands = k.queueLength()
+	for _, b := range k.bindings {
+		if b.conf.Version == version {
+			load.Timeout = min(cmp.Or(load.Timeout, b.conf.Timeout), b.conf.Timeout)
+		}
+	}
+	return load
 }
 
 // decidedAsJSON converts a state, which may be nil, like the result of a fold.
@@ -75,12 +99,10 @@ func (fr *foldRunner) readBuffer(r *bufferRead) {
 	if k == nil {
 		return
 	}
-	r.load.Commands = k.queueLength()
 	for _, b := range k.bindings {
 		if b.conf.Version != *r.query.Version {
 			continue
 		}
-		r.load.Timeout = min(cmp.Or(r.load.Timeout, b.conf.Timeout), b.conf.Timeout)
 		b.readers = stateDemand{active: true}
 		if r.query.EveryEvent {
 			b.eventReaders = stateDemand{active: true}

@@ -39,7 +39,7 @@ func (es *entityService) serveBatch(ctx context.Context, b *statebatch.Batch, o 
 	if err != nil {
 		return failBatch(b, err)
 	}
-	decided, load, err := es.dispatcher.DecidedStates(b.Query, end, o.Background, o.ForExpressions)
+	decided, err := es.dispatcher.DecidedStates(b.Query, end, o.Background, o.ForExpressions)
 	if err != nil {
 		return failBatch(b, err)
 	}
@@ -54,7 +54,7 @@ func (es *entityService) serveBatch(ctx context.Context, b *statebatch.Batch, o 
 		}
 	}
 	misses := b.Subset(missing)
-	misses.Load = load
+	misses.Load = func() statebatch.Load { return es.dispatcher.CommandLoad(b.Kind, *b.Version) }
 	err = misses.Compute(ctx, func(ctx context.Context, i int) (*event.State, error) {
 		wanted := misses.Events[i]
 		c := o.call(&b.Query, wanted.Key)

@@ -72,8 +72,8 @@ type Batch struct {
 	Query
 	// Window is adjusted while the batch runs. The reader can pass it on to its next batch.
 	Window Window
-	// Load is set by the entities' owner.
-	Load Load
+	// Load returns the current load. Only the entities' owner sets it.
+	Load func() Load
 	// Snapshot returns the snapshot that is stored with an event, or nil if there is none that the reader accepts.
 	Snapshot StateFunc
 	// Deliver receives the result for each event, in any order. An error ends the batch after the states in flight.

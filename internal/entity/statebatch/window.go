@@ -3,6 +3,7 @@ package statebatch
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +22,9 @@ const (
 	foldsPerCommand = 4
 	// maxOverloadLatency is the latency of a state that reduces that share, however long the commands' timeout is.
 	maxOverloadLatency = time.Second
+	// loadInterval is how often a batch measures the load. A batch that begins just before a burst of commands, as after
+	// a restart, would otherwise have no share until the burst ends.
+	loadInterval = 100 * time.Millisecond
 )
 
 // Window limits the states that are computed at once. Concurrent folds reach a handler in one message, which costs more
@@ -60,11 +64,10 @@ func (b *Batch) Compute(ctx context.Context, state StateFunc) error {
 		return nil
 	}
 	c := &computation{Batch: b, state: state}
-	if b.Follows {
-		c.share = min(foldsPerCommand*b.Load.Commands, maxWindow)
-	}
 	c.queue = b.sequences(b.InOrder)
-	if b.InOrder && c.share > foldsPerCommand*len(c.queue) { // an entity's commands are pipelined
+	c.entities = len(c.queue)
+	c.measureLoad()
+	if c.isPipelined() {
 		c.queue = b.sequences(false)
 	}
 	c.work(ctx, c.next())
@@ -92,8 +95,9 @@ func (b *Batch) sequences(byEntity bool) [][]int {
 // computation is one call of Compute.
 type computation struct {
 	*Batch
-	state   StateFunc
-	workers sync.WaitGroup
+	state    StateFunc
+	workers  sync.WaitGroup
+	entities int // in the batch, if it is InOrder
 
 	mu       sync.Mutex // guards the window and the following fields
 	queue    [][]int    // the sequences that have not started
@@ -101,6 +105,36 @@ type computation struct {
 	inFlight int        // sequences
 	events   uint64     // the most that those may fold
 	err      error
+
+	load        Load
+	loadExpires time.Time
+}
+
+// measureLoad updates a following reader's share, unless the last measurement is recent. c.mu must not be held.
+func (c *computation) measureLoad() {
+	if !c.Follows || c.Load == nil {
+		return
+	}
+	c.mu.Lock()
+	now := time.Now()
+	if now.Before(c.loadExpires) {
+		c.mu.Unlock()
+		return
+	}
+	c.loadExpires = now.Add(loadInterval)
+	c.mu.Unlock()
+
+	load := c.Load()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.load = load
+	c.share = min(foldsPerCommand*load.Commands, maxWindow)
+}
+
+// isPipelined reports whether entities have several pending commands each, so that folds in sequence cannot keep up.
+func (c *computation) isPipelined() bool {
+	return c.InOrder && c.share > foldsPerCommand*c.entities
 }
 
 // cost returns what a sequence adds to computation.events.
@@ -139,8 +173,13 @@ func (c *computation) work(ctx context.Context, sequence []int) {
 			if n > 0 && c.err != nil {
 				break
 			}
+			if n > 0 && c.isPipelined() {
+				c.queue = slices.AppendSeq(c.queue, slices.Chunk(sequence[n:], 1))
+				break
+			}
 			c.mu.Unlock()
 			result, err := c.computeOne(ctx, i)
+			c.measureLoad()
 			c.mu.Lock()
 			c.err = cmp.Or(c.err, err)
 			c.observe(result)
@@ -168,7 +207,7 @@ func (c *computation) observe(r Result) {
 		w.Extra = 0
 		w.Share = 0
 		return
-	case r.Took > c.Load.overloadLatency():
+	case r.Took > c.load.overloadLatency():
 		w.Share = max(w.Share-1, 0)
 	case w.Share < c.share:
 		w.Share++

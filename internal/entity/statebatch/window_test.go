@@ -20,6 +20,7 @@ func TestWindow(t *testing.T) {
 		revision           uint64
 		follows, oneEntity bool
 		commands           int
+		idleStates         int // how many states of a batch are delivered before the commands arrive
 		err                error
 		want               int
 	}{
@@ -34,11 +35,21 @@ func TestWindow(t *testing.T) {
 		{name: "crashes", took: fast, follows: true, commands: 50, err: errs.New(errs.Unavailable, "lost"), want: minWindow},
 		{name: "one entity", took: fast, follows: true, oneEntity: true, commands: 1, want: 1},
 		{name: "pipelined commands", took: slow, follows: true, oneEntity: true, commands: 50, want: 200},
+		{name: "a later burst", took: slow, follows: true, commands: 50, idleStates: 10, want: 200},
+		{name: "a later pipelined burst", took: slow, follows: true, oneEntity: true, commands: 50, idleStates: 10, want: 200},
 	} {
 		testkit.Bubble(t, func(t *testing.T) {
 			var mu sync.Mutex
 			var inFlight, peak, delivered int
-			b := &Batch{Query: Query{InOrder: true, Follows: c.follows}, Load: Load{c.commands, c.timeout}}
+			b := &Batch{Query: Query{InOrder: true, Follows: c.follows}}
+			b.Load = func() Load {
+				mu.Lock()
+				defer mu.Unlock()
+				if delivered < c.idleStates {
+					return Load{}
+				}
+				return Load{c.commands, c.timeout}
+			}
 			b.Window.Latency = func() time.Duration { return 2 * fast }
 			b.Deliver = func(int, Result) error {
 				mu.Lock()
