@@ -84,8 +84,8 @@ func (er *entityRouter) forwardBatch(ctx context.Context, node uint64, b *stateb
 		if err != nil {
 			return failBatch(b.Subset(pending), err)
 		}
-		b.Window.Extra = reply.Window.Extra
-		b.Window.Share = reply.Window.Share
+		reply.Window.Latency = b.Window.Latency
+		b.Window = reply.Window
 		answered := make([]bool, len(asked))
 		for _, s := range reply.Results {
 			answered[s.Index] = true

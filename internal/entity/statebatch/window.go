@@ -36,6 +36,8 @@ type Window struct {
 	Extra int `json:"extra,omitempty"`
 	// Share is how much of a following reader's share the handler has proved to sustain; see foldsPerCommand.
 	Share int `json:"share,omitempty"`
+	// Responsive is set if the last state arrived within half of the commands' timeout; see hasRoomAmongCommands.
+	Responsive bool `json:"responsive,omitempty"`
 	// Latency returns how long a state should take at present. If it is nil, the window does not grow.
 	Latency func() time.Duration `json:"-"`
 }
@@ -44,6 +46,7 @@ type Window struct {
 func (w *Window) Narrow(other Window) {
 	w.Extra = min(w.Extra, other.Extra)
 	w.Share = min(w.Share, other.Share)
+	w.Responsive = w.Responsive && other.Responsive
 }
 
 // Load describes the commands that compete with a batch for the same handlers.
@@ -151,13 +154,19 @@ func (c *computation) next() []int {
 	events := c.events + c.cost(sequence)
 	minimum := max(minWindow, c.Window.Min, min(c.Window.Share, c.share))
 	hasExtraRoom := c.inFlight < min(minimum+c.Window.Extra, maxWindow) && events <= maxWindowEvents
-	if c.inFlight >= minimum && !hasExtraRoom {
+	if c.inFlight >= minimum && !hasExtraRoom && !c.hasRoomAmongCommands(events) {
 		return nil
 	}
 	c.queue = c.queue[1:]
 	c.inFlight++
 	c.events = events
 	return sequence
+}
+
+// hasRoomAmongCommands reports whether folds of that many events are less work than the pending commands. Their latency
+// is then due to the commands, so a smaller window would only make the reader wait for the end of the burst.
+func (c *computation) hasRoomAmongCommands(events uint64) bool {
+	return c.Window.Responsive && c.inFlight < c.share && events <= uint64(min(c.load.Commands, maxWindowEvents-1))
 }
 
 // work computes sequences until the window is full. It starts another worker whenever there is more room.
@@ -202,10 +211,12 @@ func (c *computation) computeOne(ctx context.Context, i int) (r Result, err erro
 // observe adjusts the window to a result.
 func (c *computation) observe(r Result) {
 	w := &c.Window
+	w.Responsive = r.Took < c.load.Timeout/2
 	switch code := errs.CodeOf(r.Err); {
 	case code == errs.Unavailable, code == errs.Busy: // after a crash, every fold in flight is a suspect
 		w.Extra = 0
 		w.Share = 0
+		w.Responsive = false
 		return
 	case r.Took > c.load.overloadLatency():
 		w.Share = max(w.Share-1, 0)

@@ -14,6 +14,7 @@ import (
 
 func TestWindow(t *testing.T) {
 	const fast, slow, events = time.Millisecond, 100 * time.Millisecond, 1000
+	const queued = 2 * maxOverloadLatency
 	for _, c := range []struct {
 		name               string
 		took, timeout      time.Duration
@@ -32,11 +33,14 @@ func TestWindow(t *testing.T) {
 		{name: "a follower outpaces commands", took: slow, revision: 1 << 63, follows: true, commands: 50, want: 200},
 		{name: "overload", took: 2 * maxOverloadLatency, follows: true, commands: 50, want: minWindow},
 		{name: "short timeout", took: slow, timeout: slow * 3 / 2, follows: true, commands: 50, want: minWindow},
-		{name: "crashes", took: fast, follows: true, commands: 50, err: errs.New(errs.Unavailable, "lost"), want: minWindow},
+		{name: "crashes", took: fast, timeout: time.Minute, follows: true, commands: 50, err: errs.New(errs.Unavailable, "lost"), want: minWindow},
 		{name: "one entity", took: fast, follows: true, oneEntity: true, commands: 1, want: 1},
 		{name: "pipelined commands", took: slow, follows: true, oneEntity: true, commands: 50, want: 200},
 		{name: "a later burst", took: slow, follows: true, commands: 50, idleStates: 10, want: 200},
 		{name: "a later pipelined burst", took: slow, follows: true, oneEntity: true, commands: 50, idleStates: 10, want: 200},
+		{name: "a backlog", took: queued, timeout: time.Minute, revision: 5, follows: true, commands: 500, want: 100},
+		{name: "a backlog and long streams", took: queued, timeout: time.Minute, revision: 1 << 20, follows: true, commands: 1 << 16, want: minWindow},
+		{name: "a backlog near the timeout", took: queued, timeout: queued, revision: 5, follows: true, commands: 500, want: minWindow},
 	} {
 		testkit.Bubble(t, func(t *testing.T) {
 			var mu sync.Mutex
