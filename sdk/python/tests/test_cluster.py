@@ -115,6 +115,21 @@ def test_stream_reconnects_without_limit_and_warns_once_per_outage(caplog):
     ]
 
 
+def test_streams_beyond_the_limit_retry_in_turns(monkeypatch):
+    monkeypatch.setattr(_cluster, "time", SimpleNamespace(monotonic=lambda: 1.0))
+    cluster, _ = new_cluster()
+
+    def delay(code, handler=False):
+        policy = Reconnect(cluster, "stream", handler)
+        policy.begin()
+        return policy.failed(AttemptFailed(GestaError(code, "rejected"), answered=True))
+
+    delays = [delay("busy") for _ in range(200)]
+    assert sum(seconds < 1 for seconds in delays) <= 50
+    assert max(delays) == pytest.approx(4)
+    assert delay("busy", handler=True) == delay("unavailable") == _retry.MIN_RECONNECT_DELAY
+
+
 def test_attached_handler_reconnects_after_an_internal_error():
     policy = Reconnect(new_cluster()[0], "handler", handler=True)
     failure = AttemptFailed(GestaError("internal", "a bug in the server"), answered=True)

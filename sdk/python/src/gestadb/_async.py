@@ -11,7 +11,7 @@ from typing import Any, Literal, Self, TypeVar, cast, overload
 from gestadb import _consumer, _handler, _query, _read
 from gestadb._attachments import TaskAttachments
 from gestadb._cancellation import Shielded, reopening
-from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
+from gestadb._client import BaseClient, check_concurrency
 from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._constraints import ConstraintStatus
@@ -44,11 +44,8 @@ C = TypeVar("C")
 T = TypeVar("T")
 
 
-async def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
-    loop = asyncio.get_running_loop()
-    until = loop.time() + seconds
-    while not interrupted() and (rest := until - loop.time()) > 0:  # noqa: ASYNC110
-        await asyncio.sleep(min(rest, POLL_INTERVAL))
+async def _sleep(cluster: Cluster, seconds: float, interrupted: Callable[[], bool]) -> None:
+    await cast(Tasks, cluster.driver).poller.sleep(seconds, interrupted)
 
 
 class AsyncReader:
@@ -124,7 +121,7 @@ async def _frames(transports: Transports[Tasks], read: _read.Read) -> AsyncItera
                 else:
                     read.ended()
         except AttemptFailed as failure:
-            await _sleep(read.failed(failure), read.overdue)
+            await _sleep(read.policy.cluster, read.failed(failure), read.overdue)
 
 
 @reopening
@@ -682,11 +679,11 @@ class AsyncClient(BaseClient[AsyncReader]):
                 except BaseException as e:
                     if not served.failed(e) or stop.is_set():
                         return None
-                await _sleep(_handler.RESTART_DELAY, stop.is_set)
+                await _sleep(self._cluster, _handler.RESTART_DELAY, stop.is_set)
 
         task = asyncio.create_task(run(), name="gestadb-handler")
         try:
-            await _sleep(limit, lambda: served.accepted or task.done())
+            await _sleep(self._cluster, limit, lambda: served.accepted or task.done())
             if self._transports.closed:
                 raise closed_error()
             served.check_started(limit)
@@ -721,10 +718,10 @@ class AsyncClient(BaseClient[AsyncReader]):
                             policy.responded()
                             if (result := query.received(frame)) is not None:
                                 yield result
-                await _sleep(policy.ended(), closed)
+                await _sleep(policy.cluster, policy.ended(), closed)
             except AttemptFailed as failure:
                 if not closed():
-                    await _sleep(policy.failed(failure), closed)
+                    await _sleep(policy.cluster, policy.failed(failure), closed)
         raise closed_error()
 
     async def _reconnect(
@@ -750,7 +747,7 @@ class AsyncClient(BaseClient[AsyncReader]):
                 except AttemptFailed as e:
                     failure = e
                 if not ending():
-                    await _sleep(policy.failed(failure) if failure else policy.ended(), ending)
+                    await _sleep(policy.cluster, policy.failed(failure) if failure else policy.ended(), ending)
 
         task = asyncio.create_task(loop())
         try:

@@ -24,6 +24,7 @@ DISCOVERY_RETRY_INTERVAL = 0.1
 DISCOVERY_LINGER = 15.0  # discovery pauses this long after the last call; keepalive then detects a silent node
 PROBE_TIMEOUT = 2.0
 RECHECK_TIMEOUT = 0.5  # for the last probe of a silent connection, after a new one has answered
+BUSY_RETRY_INTERVAL = 0.02  # between the retries of all streams that the nodes have rejected as busy
 MAX_NODES = 64
 NODE_STATUS = "/gesta.v1.Node/Status"
 
@@ -87,12 +88,12 @@ class Node:
 class Attempt:
     """One use of a connection. Leaving its `with` block releases the connection."""
 
-    __slots__ = ("_cluster", "connection", "metadata", "node", "probe")
+    __slots__ = ("cluster", "connection", "metadata", "node", "probe")
 
     def __init__(
         self, cluster: "Cluster", node: Node, connection: Connection, metadata: tuple[tuple[str, str], ...], probe: bool
     ) -> None:
-        self._cluster = cluster
+        self.cluster = cluster
         self.node = node
         self.connection = connection
         self.metadata = metadata
@@ -102,7 +103,7 @@ class Attempt:
         return self
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
-        self._cluster.release(self, isinstance(error, AttemptFailed) and error.disconnected)
+        self.cluster.release(self, isinstance(error, AttemptFailed) and error.disconnected)
 
 
 Probe: TypeAlias = tuple[Node, str, float]
@@ -149,6 +150,7 @@ class Cluster:
         self.driver = driver
         self._lock = threading.RLock()  # reentrant, because the garbage collector may end a read at any point
         self._connections: set[Connection] = set()
+        self._busy_retry_at = 0.0
         self._discovering = False
         self._discover_until = 0.0
         self._responsive = False  # a call has succeeded since the current refresh began
@@ -302,6 +304,13 @@ class Cluster:
             if self._current is node:
                 at = self._nodes.index(node) + 1
                 self._current = next(n for n in self._nodes[at:] + self._nodes[:at] if n.usable)
+
+    def reserve_busy_retry(self) -> float:
+        """Return the time until a rejected stream's turn, so that many of them do not starve the other calls."""
+        with self._lock:
+            now = time.monotonic()
+            self._busy_retry_at = max(self._busy_retry_at, now) + BUSY_RETRY_INTERVAL
+            return self._busy_retry_at - now
 
     def switch_cluster(self) -> bool:
         """Record a rejection by a node of another cluster. If they have lasted too long, unpin and return True."""

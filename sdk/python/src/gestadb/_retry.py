@@ -251,7 +251,10 @@ class Reconnect(Policy):
             raise error
         outage = "lost its connection; reconnecting" if self._accepted else "is waiting for a server"
         self.log(f"{outage}: {error}")
-        return max(self.next_node(MAX_OUTAGE_BACKOFF), MIN_RECONNECT_DELAY)
+        delay = self.next_node(MAX_OUTAGE_BACKOFF)
+        if delay and error.code == "busy" and not self._handler:  # commands must not wait for the readers' turns
+            delay = max(delay, self.cluster.reserve_busy_retry())
+        return max(delay, MIN_RECONNECT_DELAY)
 
     def ended(self) -> float:
         """Return the time to wait after the server has ended the call, as it does when it drains."""

@@ -69,7 +69,7 @@ class AsyncStartedClient(AsyncClient):
     async def wait(self, stop: asyncio.Event | None = None) -> None:
         """Wait until the client is closed, `stop` is set or the task is canceled."""
         self._check_started()
-        await _sleep(math.inf, lambda: self._transports.closed or (stop is not None and stop.is_set()))
+        await _sleep(self._cluster, math.inf, lambda: self._transports.closed or (stop is not None and stop.is_set()))
 
     async def close(self) -> None:
         """Close the connections. In the loop that started the client, first finish the commands that it is deciding."""
@@ -130,4 +130,4 @@ async def _keep_open(cluster: Cluster, build: Build) -> None:
         except Exception as e:
             error = e
         if not closed():
-            await _sleep(build.ended(policy, error), closed)
+            await _sleep(cluster, build.ended(policy, error), closed)

@@ -6,7 +6,7 @@ import functools
 import logging
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar, cast
 
 import grpc
 import grpc.aio
@@ -17,6 +17,7 @@ from gestadb._client import POLL_INTERVAL
 from gestadb._cluster import NODE_STATUS, Attempt, Cluster, Connection, Discovery, Options
 from gestadb._entity_queues import EntityQueues
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
+from gestadb._polling import Poller
 from gestadb._retry import Call
 from gestadb._transports import AioPoller, Transports
 from gestadb._windows import Windows
@@ -55,6 +56,7 @@ class Tasks:
 
     def __init__(self) -> None:
         self.loop: asyncio.AbstractEventLoop | None = None
+        self.poller = Poller()
         self._background: set[asyncio.Task[None]] = set()
         self._closing: set[asyncio.Task[None]] = set()
         self._windows = Windows()
@@ -301,16 +303,15 @@ async def _stream(
     call: Any = None
     writer = None
     canceled = False
-    timer: asyncio.TimerHandle
+    poller = cast(Tasks, attempt.cluster.driver).poller
 
     def poll() -> None:
-        nonlocal timer, canceled
-        timer = loop.call_later(POLL_INTERVAL, poll)
+        nonlocal canceled
         if must_cancel() or connection.closed:
             canceled = True
             call.cancel()
 
-    timer = loop.call_later(POLL_INTERVAL, poll)
+    poller.add(poll)
     try:
         if isinstance(request, bytes):
             call = connection.channel.unary_stream(method)(request, metadata=attempt.metadata)
@@ -324,7 +325,7 @@ async def _stream(
     except _GRPC_ERRORS as e:
         raise _failure(attempt, e, canceled or connection.closed) from None
     finally:
-        timer.cancel()
+        poller.remove(poll)
         if writer:
             writer.cancel()
         if call is not None:
