@@ -130,6 +130,15 @@ def test_streams_beyond_the_limit_retry_in_turns(monkeypatch):
     assert delay("busy", handler=True) == delay("unavailable") == _retry.MIN_RECONNECT_DELAY
 
 
+def test_unused_turns_do_not_accumulate(monkeypatch):
+    now = 1.0
+    monkeypatch.setattr(_cluster, "time", SimpleNamespace(monotonic=lambda: now))
+    cluster, _ = new_cluster()
+    assert max(cluster.reserve_busy_retry() for _ in range(10_000)) <= _cluster.MAX_BUSY_WAIT
+    now += _cluster.MAX_BUSY_WAIT
+    assert cluster.reserve_busy_retry() == pytest.approx(_cluster.BUSY_RETRY_INTERVAL)
+
+
 def test_attached_handler_reconnects_after_an_internal_error():
     policy = Reconnect(new_cluster()[0], "handler", handler=True)
     failure = AttemptFailed(GestaError("internal", "a bug in the server"), answered=True)

@@ -3,6 +3,7 @@
 import contextlib
 import copy
 import os
+import random
 import threading
 import time
 from collections import Counter
@@ -25,6 +26,7 @@ DISCOVERY_LINGER = 15.0  # discovery pauses this long after the last call; keepa
 PROBE_TIMEOUT = 2.0
 RECHECK_TIMEOUT = 0.5  # for the last probe of a silent connection, after a new one has answered
 BUSY_RETRY_INTERVAL = 0.02  # between the retries of all streams that the nodes have rejected as busy
+MAX_BUSY_WAIT = 30.0  # the turns of streams that have been closed would otherwise accumulate without limit
 MAX_NODES = 64
 NODE_STATUS = "/gesta.v1.Node/Status"
 
@@ -309,6 +311,8 @@ class Cluster:
         """Return the time until a rejected stream's turn, so that many of them do not starve the other calls."""
         with self._lock:
             now = time.monotonic()
+            if self._busy_retry_at + BUSY_RETRY_INTERVAL > now + MAX_BUSY_WAIT:
+                return random.uniform(MAX_BUSY_WAIT / 2, MAX_BUSY_WAIT)
             self._busy_retry_at = max(self._busy_retry_at, now) + BUSY_RETRY_INTERVAL
             return self._busy_retry_at - now
 
