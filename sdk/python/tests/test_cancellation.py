@@ -1,9 +1,10 @@
-"""A canceled wait, as after a timeout, neither ends a read or a live query nor loses an item."""
+"""With `start_async`, a canceled wait, as after a timeout, neither ends a read or a live query nor loses an item."""
 
 import asyncio
+import inspect
 
 import pytest
-from gestadb import Event
+from gestadb import Event, start_async
 from gestadb._cancellation import Shielded
 
 from shared import TIMEOUT
@@ -19,7 +20,7 @@ async def time_out(iterator):
 @pytest.mark.parametrize("call", ["read", "batches", "watch"])
 def test_iterator_continues_after_a_timeout(node, name, call):
     async def main():
-        async with asyncio.timeout(TIMEOUT), node.async_client(TIMEOUT) as db:
+        async with asyncio.timeout(TIMEOUT), start_async(name, [], addrs=node.addr, timeout=TIMEOUT) as db:
             await db.append(name, "a", Event("E", {}))
             await db.apply(f"{{kind: view, name: {name}, topic: {name}, columns: {{n: revision}}}}")
             iterator, revisions_of = {
@@ -36,6 +37,17 @@ def test_iterator_continues_after_a_timeout(node, name, call):
             for _ in range(2):
                 await iterator.aclose()
             assert await anext(iterator, None) is None
+
+    asyncio.run(main())
+
+
+def test_iterators_are_native_generators_without_start(node, name):
+    async def main():
+        async with node.async_client(TIMEOUT) as db:
+            reader = db.read(name, follow=True)
+            assert inspect.isasyncgenfunction(reader.batches)
+            for iterator in aiter(reader), reader.batches(), db.watch("select 1"):
+                assert inspect.isasyncgen(iterator)
 
     asyncio.run(main())
 

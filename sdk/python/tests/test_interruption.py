@@ -1,11 +1,12 @@
-"""An exception during a wait, as from a signal, neither ends a read or a live query nor loses or repeats an event."""
+"""With `start`, an exception during a wait neither ends a read or a live query nor loses or repeats an event."""
 
 import asyncio
 import contextlib
+import inspect
 from collections.abc import Generator
 
 import pytest
-from gestadb import Event, GestaError, _async
+from gestadb import Event, GestaError, _async, _query, _read, start, start_async
 from gestadb._interruption import reopening
 from gestadb._threads import Threads
 
@@ -16,14 +17,14 @@ EVENTS = 12
 
 @pytest.fixture
 def interrupted(monkeypatch):
-    """Interrupt every streaming call after its first frame."""
+    """Interrupt every read and live query after its first frame."""
     frames, stream = Threads.frames, _async._stream
 
     def first_frame(*args):
         with contextlib.closing(frames(*args)) as received:
             for frame in received:
                 yield frame
-                if next(interruptions, False):
+                if args[2] in (_read.METHOD, _query.METHOD) and next(interruptions, False):
                     raise KeyboardInterrupt
 
     async def first_async_frame(*args):
@@ -50,11 +51,11 @@ def topic(node):
 @pytest.mark.parametrize("limit", [None, 9])
 @pytest.mark.parametrize("backwards", [False, True])
 @pytest.mark.parametrize("call", ["events", "batches", "async"])
-def test_read_returns_each_event_once(node, topic, interrupted, call, backwards, limit, key):
+def test_read_returns_each_event_once(node, name, topic, interrupted, call, backwards, limit, key):
     events = []
 
     def read():
-        with node.client(TIMEOUT) as db:
+        with start(name, [], addrs=node.addr, timeout=TIMEOUT) as db:
             reader = db.read(topic, key, backwards=backwards, limit=limit)
             iterator = reader.batches() if call == "batches" else iter(reader)
             while True:
@@ -64,7 +65,7 @@ def test_read_returns_each_event_once(node, topic, interrupted, call, backwards,
                     return
 
     async def read_async():
-        async with node.async_client(TIMEOUT) as db:
+        async with start_async(name, [], addrs=node.addr, timeout=TIMEOUT) as db:
             iterator = aiter(db.read(topic, key, backwards=backwards, limit=limit))
             while True:
                 with contextlib.suppress(asyncio.CancelledError):
@@ -80,7 +81,7 @@ def test_read_returns_each_event_once(node, topic, interrupted, call, backwards,
 
 
 def test_live_query_continues_with_its_current_result(node, name, interrupted):
-    with node.client(TIMEOUT) as db:
+    with start(name, [], addrs=node.addr, timeout=TIMEOUT) as db:
         db.append(name, "a", Event("E", {}))
         db.apply(f"{{kind: view, name: {name}, topic: {name}, columns: {{n: revision}}}}")
         results = db.watch(f"select n from {name}")
@@ -88,6 +89,17 @@ def test_live_query_continues_with_its_current_result(node, name, interrupted):
             assert next(results) == [{"n": 1}]
             with pytest.raises(KeyboardInterrupt):
                 next(results)
+
+
+def test_iterators_are_native_generators_without_start(node, topic, interrupted):
+    with node.client(TIMEOUT) as db:
+        assert inspect.isgeneratorfunction(db.read(topic).batches)
+        assert inspect.isgenerator(db.watch("select 1"))
+        for iterator in iter(db.read(topic)), db.read(topic).batches():
+            assert inspect.isgenerator(iterator)
+            with pytest.raises(KeyboardInterrupt):
+                list(iterator)
+            assert list(iterator) == []
 
 
 @pytest.mark.parametrize("end", ["close", "throw", "error", "abandon"])

@@ -14,7 +14,6 @@ PUBLIC_MODULES = ["gestadb", "gestadb.eventsourcing", "gestadb.testing"]
 # The classes whose constructors are for the SDK only, and the special methods that are not part of the API.
 CREATED_BY_SDK = {"AsyncReader", "Delivery", "Kind", "Outcome", "Reader", "RecordedEvent", "When"}
 INTERNAL_METHODS = {"__post_init__", "__repr__", "__slots__", "__str__"}
-INTERNAL_DECORATORS = {"abstractmethod", "reopening"}  # they do not change how a method is called
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
@@ -79,7 +78,7 @@ def parameter_facts(module: str, path: str, arguments: ast.arguments) -> Iterato
 
 def function_facts(module: str, path: str, node: Function) -> Iterator[str]:
     kind = ["async"] * isinstance(node, ast.AsyncFunctionDef)
-    kind += [text for d in node.decorator_list if (text := ast.unparse(d)) not in INTERNAL_DECORATORS]
+    kind += [text for d in node.decorator_list if (text := ast.unparse(d)) != "abstractmethod"]
     yield f"{path} is {' '.join([*kind, 'def'])} -> {ast.unparse(node.returns)}"
     yield from parameter_facts(module, path, node.args)
 

@@ -61,7 +61,7 @@ class AsyncReader:
         if self._iterator and self._loop is not asyncio.get_running_loop():
             self._iterator = None
         # The loop owns the generator, so that leaving the loop cancels the call.
-        iterator, self._iterator = self._iterator or _events(self._transports, self._read), None
+        iterator, self._iterator = self._iterator or self._open(), None
         return iterator
 
     async def __anext__(self) -> RecordedEvent:
@@ -80,7 +80,6 @@ class AsyncReader:
         """
         return self._read.head
 
-    @reopening
     async def batches(self) -> AsyncIterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
@@ -103,6 +102,19 @@ class AsyncReader:
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
+    def _open(self) -> AsyncIterator[RecordedEvent]:
+        return _events(self._transports, self._read)
+
+
+class _AsyncStartedReader(AsyncReader):
+    """The reader of a started client. Its iterators continue after a canceled wait, unlike native generators."""
+
+    def batches(self) -> AsyncIterator[Batch]:
+        return reopening(super().batches)()
+
+    def _open(self) -> AsyncIterator[RecordedEvent]:
+        return reopening(super()._open)()
+
 
 async def _frames(transports: Transports[Tasks], read: _read.Read) -> AsyncIterator[None]:
     """Yield whenever a frame has arrived in `read.pending`. The event loop closes abandoned generators."""
@@ -124,7 +136,6 @@ async def _frames(transports: Transports[Tasks], read: _read.Read) -> AsyncItera
             await _sleep(read.policy.cluster, read.failed(failure), read.overdue)
 
 
-@reopening
 async def _events(transports: Transports[Tasks], read: _read.Read) -> AsyncIterator[RecordedEvent]:
     frames = _frames(transports, read)
     while True:
@@ -150,7 +161,8 @@ class AsyncClient(BaseClient[AsyncReader]):
         return running_transport(self._transports).cluster
 
     def _reader(self, read: _read.Read) -> AsyncReader:
-        return AsyncReader(self._transports, read)
+        cls = _AsyncStartedReader if self._rules.started else AsyncReader
+        return cls(self._transports, read)
 
     async def __aenter__(self) -> Self:
         return self
@@ -330,7 +342,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         the current result each time. Leaving the loop cancels it.
         """
         query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, follow=True, typed=typed)
-        return Shielded(self._watch(query))
+        return Shielded(self._watch(query)) if self._rules.started else self._watch(query)
 
     async def tables(self, *, timeout: float | None = None) -> list[Table]:
         """Return the tables that the caller may query, sorted by name."""

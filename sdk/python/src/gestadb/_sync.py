@@ -84,7 +84,7 @@ class Reader:
 
     def __iter__(self) -> Iterator[RecordedEvent]:
         # The loop owns the generator, so that leaving the loop cancels the call.
-        iterator, self._iterator = self._iterator or _events(self._transports, self._read), None
+        iterator, self._iterator = self._iterator or self._open(), None
         return iterator
 
     def __next__(self) -> RecordedEvent:
@@ -102,7 +102,6 @@ class Reader:
         """
         return self._read.head
 
-    @reopening
     def batches(self) -> Iterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
@@ -124,6 +123,19 @@ class Reader:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def _open(self) -> Iterator[RecordedEvent]:
+        return _events(self._transports, self._read)
+
+
+class _StartedReader(Reader):
+    """The reader of a started client. Its iterators continue after an interrupted wait, unlike native generators."""
+
+    def batches(self) -> Iterator[Batch]:
+        return reopening(super().batches)()
+
+    def _open(self) -> Iterator[RecordedEvent]:
+        return reopening(super()._open)()
 
 
 def _frames(transports: Transports[Threads], read: _read.Read) -> Generator[None, None, None]:
@@ -151,7 +163,6 @@ def _frames(transports: Transports[Threads], read: _read.Read) -> Generator[None
                 _sleep(read.failed(failure), read.overdue)
 
 
-@reopening
 def _events(transports: Transports[Threads], read: _read.Read) -> Iterator[RecordedEvent]:
     frames = _frames(transports, read)
     try:
@@ -183,7 +194,8 @@ class Client(BaseClient[Reader]):
         return self._transports.get().cluster
 
     def _reader(self, read: _read.Read) -> Reader:
-        return Reader(self._transports, read)
+        cls = _StartedReader if self._rules.started else Reader
+        return cls(self._transports, read)
 
     def __enter__(self) -> Self:
         return self
@@ -360,7 +372,7 @@ class Client(BaseClient[Reader]):
         the current result each time. Leaving the loop cancels it.
         """
         query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, follow=True, typed=typed)
-        return self._watch(query)
+        return reopening(self._watch)(query) if self._rules.started else self._watch(query)
 
     def tables(self, *, timeout: float | None = None) -> list[Table]:
         """Return the tables that the caller may query, sorted by name."""
@@ -726,7 +738,6 @@ class Client(BaseClient[Reader]):
     def _call(self, call: Call[T], send: Send = _unary) -> T:
         return cast(Threads, call.cluster.driver).call(call, send)
 
-    @reopening
     def _watch(self, query: _query.Query) -> Generator[QueryResult[Any], None, None]:
         policy = Reconnect(self._cluster, "live query")
         query.use_build(self._build_tables)
