@@ -59,3 +59,12 @@ func TestRenameToAFieldThatIsAlreadyDeclared(t *testing.T) {
 		expect(t, c, VersionNotCovered, bothNames...)
 	}
 }
+
+func TestOpenSchemaDoesNotHideARename(t *testing.T) {
+	c := deployment{
+		candidate: "Saved 0: {by: string}",
+		schema:    "versions: {0: {json: {}}, 1: {json: {type: object}, migrate: {drop: [by], set: {author: data.by}}}}",
+	}.catalog(t)
+	expect(t, c, VersionNotCovered, `value has(data.by) ? data.by : ""`)
+	expect(t, c, "", `value has(data.by) ? data.by : data.author`)
+}

@@ -171,8 +171,17 @@ func (f family) isWidened(m *member, enough int) bool {
 		return false
 	}
 	return slices.ContainsFunc(f, func(wider *member) bool {
-		return wider.found >= enough && wider.in.isSameVersion(m.in) && len(declared.Unaccepted(m.in.typ, wider.in.typ)) == 0
+		findsEnough := wider.found >= enough && m.lacksFieldOf(wider)
+		return findsEnough && wider.in.isSameVersion(m.in) && len(declared.Unaccepted(m.in.typ, wider.in.typ)) == 0
 	})
+}
+
+// lacksFieldOf reports whether m misses a field that other lists. An open object accepts any field, but lists none.
+func (m *member) lacksFieldOf(other *member) bool {
+	for range m.missing(other) {
+		return true
+	}
+	return false
 }
 
 // isLoss reports whether m is the candidate's successor of a running build's type.
