@@ -1,16 +1,21 @@
 // Detects a `decide` that modifies the state and accepts the command. Only stored data counts, so a cache may change.
 
-import { ignore, type Policy } from "./changes.js";
-import { decode } from "./codec.js";
+import { ignore, type Policy, type Report } from "./changes.js";
+import { decode, type Payload } from "./codec.js";
 import { identical } from "./compare.js";
-import type { Model } from "./model.js";
+
+/** The part of a kind's model that encodes its states. */
+interface StateEncoder {
+  readonly kind: string;
+  encodeState(state: unknown, report: Report): Payload;
+}
 
 /** The modifications of one kind's states in this process. */
 export class Modifications {
   /** Whether any has been detected. */
   found = false;
 
-  constructor(private readonly model: Model) {}
+  constructor(private readonly model: StateEncoder) {}
 
   /** Reports whether a state has the same data as the fold of its events, and warns otherwise. */
   matches(state: unknown, folded: unknown, policy: Policy): boolean {
