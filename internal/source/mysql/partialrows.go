@@ -94,7 +94,8 @@ func (f *feed) requestSnapshot(ctx context.Context, name string, schedule func(*
 		return nil
 	}
 	o := &outcome{}
-	if schedule(o); len(o.changes) == 0 {
+	schedule(o)
+	if len(o.changes) == 0 {
 		return nil
 	}
 	f.wakeSnapshotter()

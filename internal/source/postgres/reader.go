@@ -321,7 +321,9 @@ var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 var errInvalidValue = errors.New("invalid value")
 
 // yieldRows converts the rows of a query and ends the transaction. It returns their number and the last position.
-func (r *tableReader) yieldRows(ctx context.Context, p projection, result *pgconn.ResultReader, yield func(tabledef.Row) error) (count int, last cursor, err error) {
+func (r *tableReader) yieldRows(
+	ctx context.Context, p projection, result *pgconn.ResultReader, yield func(tabledef.Row) error,
+) (count int, last cursor, err error) {
 	row, codecs := make(tabledef.Row, len(p.rel.Columns)), make([]*codec, len(p.rel.Columns))
 	keys, key := make([]int, len(p.rel.KeyOrder)), make([][]byte, len(p.rel.KeyOrder))
 	for i := range p.rel.Columns {
