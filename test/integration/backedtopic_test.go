@@ -120,8 +120,9 @@ func (w *fakeKafkaWriter) Write(all []*event.Commit) error {
 	return nil
 }
 
-func (w *fakeKafkaWriter) Expired() bool { return w.expired }
-func (w *fakeKafkaWriter) Close()        {}
+func (w *fakeKafkaWriter) Expired() bool            { return w.expired }
+func (w *fakeKafkaWriter) Stalled() <-chan struct{} { return nil }
+func (w *fakeKafkaWriter) Close()                   {}
 
 func (s *fakeKafka) Open(_ context.Context, at source.Checkpoint) (source.Feed, error) {
 	var c upstreamCursor

@@ -103,6 +103,30 @@ func (k *Kafka) Start() (err error) {
 // Kill terminates the broker immediately, simulating a crash.
 func (k *Kafka) Kill() { k.process.stop(syscall.SIGKILL) }
 
+// LoseMarker kills the broker, deletes the transaction marker at the end of a topic's first partition, and restarts the
+// broker. The same state results if the partition has no leader when its transaction ends.
+func (k *Kafka) LoseMarker(topic string) error {
+	const (
+		markerBytes      = 78 // a control batch has a fixed size
+		attributesOffset = 22 // of the low byte of a batch's attributes
+		controlFlag      = 0x20
+	)
+	k.Kill()
+	file := filepath.Join(k.dir, "data", topic+"-0", "00000000000000000000.log")
+	segment, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	end := len(segment) - markerBytes
+	if end < 0 || segment[end+attributesOffset]&controlFlag == 0 {
+		return fmt.Errorf("%s does not end with a transaction marker", file)
+	}
+	if err := os.Truncate(file, int64(end)); err != nil {
+		return err
+	}
+	return k.Start()
+}
+
 // Shutdown shuts the broker down gracefully.
 func (k *Kafka) Shutdown() { k.process.stop(syscall.SIGTERM) }
 

@@ -62,6 +62,8 @@ type Producer struct {
 	lost    atomic.Bool // a request got no response
 	expired bool
 	current Mark // the producer ID and epoch after the last transaction
+
+	unconfirmed unconfirmed
 }
 
 // errIDExpired prevents the library from silently reinitializing the ID, because the next records may be based on a
@@ -286,6 +288,7 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 		p.expired = true
 		return ErrOutcomeUnknown
 	}
+	p.unconfirmed.add(records, time.Now())
 	return nil
 }
 

@@ -41,6 +41,7 @@ type Core struct {
 	writeErr   error // latest error that blocks writing, or nil
 	stopped    error // why appends are rejected, or nil
 	turn       turn
+	stall      stall
 
 	expiry time.Time // earliest caller deadline, or zero if there is none
 	done   []*event.Call
@@ -219,14 +220,17 @@ func (c *Core) Next(now time.Time) (do Actions) {
 	if c.turn.isOver() {
 		c.retryAt = now
 	}
+	c.abandonIfStalled(now)
 	switch {
-	case c.phase == idle && c.callers > 0 && !now.Before(c.retryAt):
+	case c.phase == idle && c.needsWriter() && !now.Before(c.retryAt):
 		c.generation++
 		c.phase, do.Acquire = acquiring, c.generation
 		clear(c.passed)
 		c.turn = turn{}
-	case c.phase == idle && c.callers > 0:
+	case c.phase == idle && c.needsWriter():
 		do.Wake = c.retryAt
+	case c.phase == catchingUp && c.needsWriter():
+		do.Wake = c.stall.marksDue
 	case c.phase == active:
 		do.Validate, do.Generation, c.toValidate = c.toValidate, c.generation, nil
 		do.StoreAttachments, c.toAttach = c.toAttach, nil
@@ -270,6 +274,7 @@ func (c *Core) Acquired(now time.Time, generation uint64, marks []source.Mark, e
 		return
 	}
 	c.phase, c.awaited = catchingUp, marks
+	c.stall.awaitMarks(now)
 	if len(marks) > 0 {
 		c.turn = turn{own: marks[0]}
 	}
@@ -305,6 +310,7 @@ func (c *Core) startIfCaughtUp() {
 		}
 	}
 	c.phase, c.writeErr, c.awaited = active, nil, nil
+	c.stall = stall{}
 	for _, l := range c.ordered() {
 		for _, a := range slices.Clone(l.appends) {
 			if a.maybeWritten = false; a.Call == nil { // it was not written, and its caller is gone

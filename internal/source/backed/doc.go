@@ -23,7 +23,8 @@
 // its append is validated again. These rules were derived by exhaustively exploring the states of small models, and
 // each is necessary.
 //
-// A fenced writer does not take the topic back before its successor has committed a transaction; see turn.
+// A fenced writer does not take the topic back before its successor has committed a transaction; see turn. A
+// writer is replaced if Kafka may have lost the end of one of its transactions; see stall.
 //
 // A crash only disconnects callers, because all durable state is in the log or in Kafka.
 //

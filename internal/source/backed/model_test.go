@@ -55,6 +55,8 @@ func (t backend) Acquire(ctx context.Context) (Writer, []source.Mark, error) {
 	return writer{p}, marks, nil
 }
 
+func (w writer) Stalled() <-chan struct{} { return nil }
+
 func (w writer) Write(all []*event.Commit) error {
 	var records []*kgo.Record
 	for _, c := range all {

@@ -37,6 +37,7 @@ func (b *panicInjector) Acquire(context.Context) (Writer, []source.Mark, error) 
 
 func (b *panicInjector) Write([]*event.Commit) error { b.enter("write"); b.writes.Add(1); return nil }
 func (b *panicInjector) Expired() bool               { b.enter("over"); return b.at == "close" && !b.fixed.Load() }
+func (b *panicInjector) Stalled() <-chan struct{}    { return nil }
 func (b *panicInjector) Close()                      { b.enter("close") }
 
 func (b *panicInjector) Submit(calls []*event.Call) {

@@ -21,8 +21,9 @@ type worker struct {
 	logger  *slog.Logger
 
 	mailbox     mailbox
-	writer      Writer // nil if not acquired
-	failures    int    // consecutive failures to acquire the writer
+	writer      Writer          // nil if not acquired
+	stalled     <-chan struct{} // the writer's Stalled channel, until it has been reported to the core
+	failures    int             // consecutive failures to acquire the writer
 	lastWarning string
 	group       sync.WaitGroup
 	attachments attachments
@@ -102,6 +103,10 @@ func (w *worker) run(ctx context.Context) {
 		select {
 		case <-w.mailbox.wake:
 		case <-timer.C:
+		case <-w.stalled:
+			w.logger.Warn("Kafka has not ended a committed transaction; reacquiring the transactional ID")
+			w.stalled = nil
+			w.core.WriterStalled()
 		case <-ctx.Done():
 		}
 	}
@@ -186,7 +191,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	do := w.core.Next(time.Now())
 	if do.Acquire > 0 {
 		old := w.writer
-		w.writer = nil
+		w.writer, w.stalled = nil, nil
 		w.spawn(ctx, func() { w.acquire(ctx, do.Acquire, old) })
 	}
 	if len(do.Validate) > 0 {
@@ -222,6 +227,9 @@ func (w *worker) acquire(ctx context.Context, generation uint64, old Writer) {
 	w.post(func() {
 		w.warn(err)
 		w.writer = writer
+		if err == nil {
+			w.stalled = writer.Stalled()
+		}
 		w.core.Acquired(time.Now(), generation, marks, err)
 	})
 }

@@ -86,6 +86,7 @@ func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, er
 		marks[i] = source.Mark{Partition: int32(i), ProducerID: mark.ProducerID, Epoch: mark.Epoch}
 	}
 	w := &writer{Producer: p, backend: t, partitions: n, partitioner: kafka.Partitioner(t.partitioner).ForTopic(t.spec.Topic)}
+	w.stalled = make(chan struct{})
 	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go w.watch(ctx)
 	return w, marks, nil
@@ -116,18 +117,24 @@ type writer struct {
 	partitions  int
 	partitioner kgo.TopicPartitioner
 	changed     atomic.Bool // the topic has changed since the ID was acquired
+	stalled     chan struct{}
 	cancel      context.CancelFunc
 }
 
-// watch polls for added partitions and for settings that would let Kafka delete records.
+// watch polls for hanging transactions, added partitions, and settings that would let Kafka delete records.
 func (w *writer) watch(ctx context.Context) {
 	defer errs.Contain(ctx)
-	for ticks := time.NewTicker(pollInterval); ; {
+	ticks := time.NewTicker(pollInterval)
+	defer ticks.Stop()
+	for {
 		select {
 		case <-ctx.Done():
-			ticks.Stop()
 			return
 		case <-ticks.C:
+		}
+		if w.Hanging(ctx) {
+			close(w.stalled)
+			return
 		}
 		var known *errs.Error
 		if n, err := w.backend.inspect(ctx); err == nil && n != w.partitions || errors.As(err, &known) {
@@ -138,6 +145,9 @@ func (w *writer) watch(ctx context.Context) {
 
 // Expired implements backed.Writer.
 func (w *writer) Expired() bool { return w.Producer.Expired() || w.changed.Load() }
+
+// Stalled implements backed.Writer.
+func (w *writer) Stalled() <-chan struct{} { return w.stalled }
 
 // Close implements backed.Writer.
 func (w *writer) Close() {

@@ -58,7 +58,21 @@ func newKafkaFixture(t testing.TB) *kafkaFixture {
 	t.Helper()
 	shared.once.Do(func() { shared.Kafka, shared.err = servers.StartKafka() })
 	servers.Require(t, shared.err)
-	k := &kafkaFixture{t: t, addr: shared.Addr, topic: strings.ToLower(strings.NewReplacer("/", ".", "=", "_").Replace(t.Name()))}
+	return kafkaFixtureAt(t, shared.Addr)
+}
+
+// newPrivateKafkaFixture starts a broker that the test may stop.
+func newPrivateKafkaFixture(t testing.TB) (*kafkaFixture, *servers.Kafka) {
+	t.Helper()
+	broker, err := servers.StartKafka()
+	servers.Require(t, err)
+	t.Cleanup(broker.Stop)
+	return kafkaFixtureAt(t, broker.Addr), broker
+}
+
+func kafkaFixtureAt(t testing.TB, addr string) *kafkaFixture {
+	t.Helper()
+	k := &kafkaFixture{t: t, addr: addr, topic: strings.ToLower(strings.NewReplacer("/", ".", "=", "_").Replace(t.Name()))}
 	k.Client = k.client()
 	k.admin = kadm.NewClient(k.Client)
 	return k
@@ -298,5 +312,3 @@ func TestCustomHeaders(t *testing.T) {
 		t.Errorf("the record has %q", extra)
 	}
 }
-
-func adminOf(c *kgo.Client) *kadm.Client { return kadm.NewClient(c) }

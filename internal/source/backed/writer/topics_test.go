@@ -20,7 +20,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/backed"
 	"github.com/gesta-db/gesta/internal/source/backed/writer"
-	"github.com/gesta-db/gesta/test/servers"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -232,15 +231,9 @@ func TestLargeTransaction(t *testing.T) {
 // TestBrokerIsKilled verifies that every append acknowledged before or after a broker crash is in both logs exactly
 // once.
 func TestBrokerIsKilled(t *testing.T) {
-	broker, err := servers.StartKafka()
-	servers.Require(t, err)
-	t.Cleanup(broker.Stop)
-	k := newKafkaFixture(t)
-	k.addr = broker.Addr
-	k.Client = k.client()
-	k.admin = adminOf(k.Client)
+	k, broker := newPrivateKafkaFixture(t)
 	n, c := start(t)
-	_, err = k.applyTopic(c, ", partitions: 2")
+	_, err := k.applyTopic(c, ", partitions: 2")
 	must(t, err)
 	var done atomic.Int64
 	end, stop := context.WithCancel(t.Context())
@@ -279,5 +272,34 @@ func TestBrokerIsKilled(t *testing.T) {
 	k.expectSame(c)
 	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {
 		t.Errorf("%d appends were acknowledged, but %d are stored", done.Load(), len(here))
+	}
+}
+
+// TestLostEndMarker verifies that a writer reports a committed transaction that the broker has left open.
+func TestLostEndMarker(t *testing.T) {
+	testkit.Long(t, "restarts a broker")
+	k, broker := newPrivateKafkaFixture(t)
+	k.createTopic(1, "retention.ms=-1", "retention.bytes=-1")
+	of := &resource.KafkaTopic{KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}}, Topic: k.topic}
+	backend, err := writer.New(backed.Target{ID: k.topic, Topic: k.topic}, of, nil, nil)
+	must(t, err)
+	var w backed.Writer
+	testkit.Eventually(t, "the writer is acquired", func() bool {
+		w, _, err = backend.Acquire(t.Context())
+		return err == nil
+	})
+	defer w.Close()
+	defaults := limits.Default()
+	spec := event.CommitSpec{Streams: []event.AppendSpec{{Topic: k.topic, Key: "7", Events: []event.Event{{Type: "T"}}}}}
+	commit, err := event.New(&spec, &defaults, func() string { return "a" })
+	must(t, err)
+	must(t, w.Write([]*event.Commit{commit}))
+	testkit.Eventually(t, "the record is visible", func() bool { return len(k.kafkaRecords()) == 1 })
+
+	must(t, broker.LoseMarker(k.topic))
+	select {
+	case <-w.Stalled():
+	case <-testcluster.Context(t).Done():
+		t.Fatal("the writer did not report its hanging transaction")
 	}
 }

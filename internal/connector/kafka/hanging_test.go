@@ -1,0 +1,54 @@
+package kafka
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// stableOffsetClient answers each request with one result for partition 0 of topic t.
+type stableOffsetClient struct {
+	Client
+	result   kmsg.ListOffsetsResponseTopicPartition
+	requests int
+}
+
+func (c *stableOffsetClient) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	c.requests++
+	topic := kmsg.ListOffsetsResponseTopic{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{c.result}}
+	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{topic}}, nil
+}
+
+func TestHanging(t *testing.T) {
+	type result = kmsg.ListOffsetsResponseTopicPartition
+	for name, c := range map[string]struct {
+		age      time.Duration
+		result   result
+		hanging  bool
+		requests int // in two calls
+	}{
+		"the marker is missing":           {markerTimeout, result{Offset: 7}, true, 2},
+		"the marker is written":           {markerTimeout, result{Offset: 10}, false, 1},
+		"the marker is not due":           {-time.Hour, result{Offset: 7}, false, 0},
+		"an earlier transaction is open":  {markerTimeout, result{Offset: 3}, false, 2},
+		"the partition has no leader yet": {markerTimeout, result{Offset: 7, ErrorCode: kerr.LeaderNotAvailable.Code}, false, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			client := &stableOffsetClient{result: c.result}
+			p := &Producer{client: client}
+			p.unconfirmed.add([]*kgo.Record{{Topic: "t", Offset: 7}, {Topic: "t", Offset: 8}}, time.Now().Add(-c.age))
+			for range 2 {
+				if got := p.Hanging(t.Context()); got != c.hanging {
+					t.Errorf("Hanging returned %t, want %t", got, c.hanging)
+				}
+			}
+			if client.requests != c.requests {
+				t.Errorf("%d requests were sent, want %d", client.requests, c.requests)
+			}
+		})
+	}
+}
