@@ -6,7 +6,10 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // redirected is a cluster whose bootstrap brokers give another answer about topics.
@@ -38,5 +41,43 @@ func TestChangedBootstrapAddress(t *testing.T) {
 		if !errors.Is(idle, c.want) || !errors.Is(busy, c.want) {
 			t.Errorf("with %s, Verify returned %v and Commit %v", name, idle, busy)
 		}
+	}
+}
+
+// TestLostEndMarker verifies that an idle lane ends a committed transaction that the broker has left open.
+func TestLostEndMarker(t *testing.T) {
+	testkit.Long(t, "restarts a broker")
+	server, err := servers.StartKafka()
+	servers.Require(t, err)
+	t.Cleanup(server.Stop)
+	if err := waitForTransactions(server.Addr); err != nil {
+		t.Fatal(err)
+	}
+	k, topic := brokerAt(t, server.Addr), uniqueTopic()
+	kafkatest.CreateTopic(t, k.admin, topic, 1)
+	s := k.open("topic: " + topic)
+	verify := func() error {
+		known := s.TxSink.lane(s.lane).cluster.Load()
+		known.checked = known.checked.Add(-subscription.MaxConnAge)
+		return s.Verify(t.Context(), s.lane, s.row)
+	}
+	s.commit(testEvent{"Paid", "a", "1"}, testEvent{"Paid", "b", "2"})
+	want := texts(k.records(topic))
+	if err := server.LoseMarker(topic); err != nil {
+		t.Fatal(err)
+	}
+
+	testkit.Eventually(t, "the lane asks for a reload", func() bool {
+		return errors.Is(verify(), subscription.ErrCheckpointConflict)
+	})
+	testkit.Eventually(t, "the lane has been reloaded", func() bool {
+		_, err := s.Load(t.Context(), s.lane)
+		return err == nil
+	})
+	if got := texts(k.records(topic)); got != want || got == "" {
+		t.Errorf("consumers read %q, want %q", got, want)
+	}
+	if err := verify(); err != nil {
+		t.Errorf("the repaired lane is not valid: %v", err)
 	}
 }
