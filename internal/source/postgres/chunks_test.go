@@ -106,7 +106,7 @@ func TestChunkStopsAtMemoryLimit(t *testing.T) {
 	c := newSnapshotter(f, plainTranslator{})
 	c.sql = sql
 	count, cuts := 0, 0
-	for after := []string(nil); ; cuts++ {
+	for after := cursor(nil); ; cuts++ {
 		found, size, err := c.chunk(t.Context(), f.tables[0], keyRange{after: after, limit: 100})
 		must(t, err)
 		if size > 3*chunkBytes {

@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -34,7 +33,7 @@ func (r keyRange) query(ctx context.Context, sql session, t *table, rel *Relatio
 	}
 	text := selectSQL(rel, t, andConditions(filter, after), r.keyOnly, extra...) +
 		" order by " + strings.Join(names, ", ") + " limit " + strconv.Itoa(r.limit)
-	return sql.ExecParams(ctx, text, nil, nil, nil, nil), nil
+	return sql.ExecParams(ctx, text, r.after.params(), nil, nil, nil), nil
 }
 
 // hiddenOperatorsSQL lists the key columns of table $1 for which > does not resolve to the operator that ORDER BY uses.
@@ -47,7 +46,7 @@ const hiddenOperatorsSQL = `select a.attname from pg_index i
 	where i.indrelid = $1::regclass and i.indisunique and o.opcdefault
 		and (not pg_opclass_is_visible(o.oid) or y.typtype = 'd' and o.opcintype = 'anyenum'::regtype)`
 
-// condition returns the SQL condition for the rows that sort after r.after.
+// condition returns the SQL condition for the rows that sort after r.after, whose values are its parameters.
 func (r keyRange) condition(ctx context.Context, sql session, t *table, key []string) (string, error) {
 	if r.after == nil {
 		return "", nil
@@ -62,9 +61,11 @@ func (r keyRange) condition(ctx context.Context, sql session, t *table, key []st
 	}
 	var columns, values []string
 	for i, name := range key {
-		// COALESCE has the column's base type, and the planner reduces it to the literal. A cast would need a privilege on
-		// the type's schema.
-		column, value := quoted(name), "coalesce("+r.after[i]+", "+quoted(name)+")"
+		column := quoted(name)
+		value, err := r.after.valueSQL(ctx, sql, t, name, i)
+		if err != nil {
+			return "", err
+		}
 		if hidden[name] {
 			// Arrays compare their elements as ORDER BY does.
 			column, value = "array[coalesce("+column+", null)]", "array["+value+"]"
@@ -74,25 +75,54 @@ func (r keyRange) condition(ctx context.Context, sql session, t *table, key []st
 	return "(" + strings.Join(columns, ", ") + ") > (" + strings.Join(values, ", ") + ")", nil
 }
 
-// cursor is a position in the order of a key, with one SQL literal per column. The start of the table is nil. Unlike a
-// parameter, a literal can have any bytes of the server's encoding.
-type cursor []string
+// cursor is a position in the order of a key, with one value per column. The start of the table is nil. The values are
+// row data, so they must not be part of a statement's text, which the server logs and shows to other sessions.
+type cursor []keyValue
+
+// keyValue is the text of a value or, if that is lossy, the result of storedKeySQL.
+type keyValue struct {
+	text   string
+	stored bool
+}
 
 // cursorOf returns the position of a key. stored has the row's cells for storedKeySQL, if there are any.
 func cursorOf(key, stored []string) (at cursor) {
 	for i, text := range key {
 		if len(stored) == 0 || stored[i] == "" {
-			at = append(at, literal(text))
-			continue
+			at = append(at, keyValue{text: text})
+		} else {
+			at = append(at, keyValue{text: stored[i], stored: true})
 		}
-		var escaped strings.Builder
-		for digits := range slices.Chunk([]byte(stored[i]), 2) {
-			escaped.WriteString(`\x` + string(digits))
-		}
-		at = append(at, "E'"+escaped.String()+"'")
 	}
 	return at
 }
+
+func (c cursor) params() (all [][]byte) {
+	for _, value := range c {
+		all = append(all, []byte(value.text))
+	}
+	return all
+}
+
+// valueSQL returns the SQL for value i, which belongs to the named column. It has the column's base type.
+func (c cursor) valueSQL(ctx context.Context, sql session, t *table, name string, i int) (string, error) {
+	if !c[i].stored {
+		// The planner reduces COALESCE to the parameter. A cast would need a privilege on the type's schema.
+		return fmt.Sprintf("coalesce($%d, %s)", i+1, quoted(name)), nil
+	}
+	typ, err := sql.query(ctx, fmt.Sprintf(baseTypeSQL, quoted(name), t.quoted()))
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf(storedValueSQL, i+1, typ[0][0]), nil
+}
+
+// baseTypeSQL returns the type of a table's column, without a domain or a length.
+const baseTypeSQL = `select format_type(pg_typeof(coalesce((select %s from %s limit 0), null)), -1)`
+
+// storedValueSQL converts a parameter with the result of storedKeySQL to a type. The encoding's name would give the
+// text the collation C. Outside of the subquery, the default collation yields to the column's.
+const storedValueSQL = `(select (convert_from(decode($%d, 'hex'), getdatabaseencoding()) collate "default")::%s)`
 
 // storedKeySQL returns the text of a column in the server's encoding and in hexadecimal, or NULL if its UTF-8 is exact.
 const storedKeySQL = `encode(nullif(convert_to(concat(%[1]s), getdatabaseencoding()),

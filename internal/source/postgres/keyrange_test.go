@@ -54,13 +54,41 @@ func TestKeyRangesVisitEveryRow(t *testing.T) {
 // the same text.
 func TestKeyRangesInLossyEncoding(t *testing.T) {
 	sql := sessionAt(t, lossyDatabase(t))
-	run(t, sql, `create table items(k varchar(9), id int, primary key (k, id));
-		insert into items select convert_from(decode(code, 'hex'), 'EUC_JP'), id
-		from unnest(array['8fa2f1', 'a4a2', 'b0a1', 'a2e2', 'adf0']) code, generate_series(1, 2) id`)
-	want, err := sql.query(t.Context(), "select k, id from items order by k, id")
-	must(t, err)
-	if got, err := readRowByRow(t, sql, []string{"k", "id"}, len(want)); err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("read %q, %v; want %q", got, err, want)
+	run(t, sql, `create schema hidden; create extension citext schema hidden; create domain code as text collate "POSIX"`)
+	for _, typ := range []string{"varchar(9)", "char(3)", "hidden.citext", `code collate "C"`} {
+		run(t, sql, `drop table if exists items; create table items(k `+typ+`, id int, primary key (k, id));
+			insert into items select convert_from(decode(code, 'hex'), 'EUC_JP') || 'x', id
+			from unnest(array['8fa2f1', 'a4a2', 'b0a1', 'a2e2', 'adf0']) code, generate_series(1, 2) id`)
+		want, err := sql.query(t.Context(), "select k, id from items order by k, id")
+		must(t, err)
+		if got, err := readRowByRow(t, sql, []string{"k", "id"}, len(want)); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: read %q, %v; want %q", typ, got, err, want)
+		}
+	}
+}
+
+// A range's statement has no row data, and starts at its key in the index, whatever the database's plan_cache_mode.
+func TestKeyRangeUsesParameters(t *testing.T) {
+	url := lossyDatabase(t)
+	admin := sessionAt(t, url)
+	run(t, admin, `create table items(k text primary key); insert into items values ('secret');
+		alter database `+t.Name()+`_jp set plan_cache_mode = force_generic_plan`)
+	sql, items := sessionAt(t, url), &table{schema: "public", name: "items"}
+	rel := &Relation{KeyOrder: []string{"k"}, Columns: []Column{{Name: "k"}}}
+	run(t, sql, "set enable_seqscan = off")
+	for _, stored := range []string{"", "8fa2f1"} {
+		next := keyRange{after: cursorOf([]string{"secret"}, []string{stored}), limit: 1}
+		reader, err := next.query(t.Context(), sql, items, rel, "")
+		must(t, err)
+		must(t, reader.Read().Err)
+		text := run(t, admin, fmt.Sprint("select query from pg_stat_activity where pid = ", sql.PID()))[0][0]
+		if strings.Contains(text, "secret") || strings.Contains(text, "8f") {
+			t.Fatalf("got the statement %s, want none with the key", text)
+		}
+		run(t, sql, "deallocate all; prepare next as "+text)
+		if plan := fmt.Sprint(run(t, sql, "explain execute next('a4a2')")); !strings.Contains(plan, "Index Cond") {
+			t.Errorf("got the plan %s, want an index condition", plan)
+		}
 	}
 }
 

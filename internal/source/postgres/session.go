@@ -15,9 +15,11 @@ import (
 // sessionSettings override role and database defaults. They fix the text format of values and the kind of transactions,
 // disable timeouts that could end a long snapshot or wait, and make row-level security fail a snapshot instead of silently hiding rows.
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
+// A generic plan would not use an index for a keyRange.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
 	"client_encoding": "UTF8", "row_security": "off", "jit": "off", "array_nulls": "on",
+	"plan_cache_mode":    "force_custom_plan",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 	"default_transaction_read_only": "off", "default_transaction_isolation": "read committed",
 }

@@ -280,7 +280,7 @@ func (w *simulation) query() {
 	c := &chunk{seen: now, rel: simulated}
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
 		if key > w.last && len(c.rows) < simChunkRows {
-			c.rows, c.last = append(c.rows, cells(strconv.Itoa(key), rows[key].small, rows[key].large)), []string{strconv.Itoa(key)}
+			c.rows, c.last = append(c.rows, cells(strconv.Itoa(key), rows[key].small, rows[key].large)), cursor{{text: strconv.Itoa(key)}}
 		}
 	}
 	if len(c.rows) < simChunkRows {
@@ -319,7 +319,7 @@ func (w *simulation) write() {
 		w.fold(w.Events.Append(nil, &Change{Op: opRead, Relation: simulated, New: row}, &changePos{}))
 	}
 	if w.reading = c.last != nil; w.reading {
-		w.last, _ = strconv.Atoi(c.last[0])
+		w.last, _ = strconv.Atoi(c.last[0].text)
 	} else {
 		w.swept = false
 	}
