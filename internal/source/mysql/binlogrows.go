@@ -70,7 +70,7 @@ func (l *listener) describe(e *replication.TableMapEvent, body []byte) error {
 		return l.describeParent(t)
 	}
 	redefined := t.layout != nil && !bytes.Equal(t.layout.raw, body[tableIDBytes:])
-	if t.layout == nil || redefined || reopened && t.layout.hasOldFractions() {
+	if t.layout == nil || redefined || reopened && t.layout.omitsPrecisions {
 		if err := l.updateLayout(t, body, redefined); err != nil {
 			return inTable(t.name, err)
 		}
@@ -110,7 +110,7 @@ func (l *listener) updateLayout(t *binlogTable, body []byte, redefined bool) (er
 	if t.layout, err = layoutOf(t.latest, body, l.charsets, hints); err != nil {
 		return err
 	}
-	if t.layout.ambiguous == "" && !t.layout.hasOldFractions() {
+	if t.layout.ambiguous == "" && !t.layout.omitsPrecisions {
 		return nil
 	}
 	found, err := l.feed.catalog.find(l.charsets.ctx, tableName{string(t.latest.Schema), string(t.latest.Table)})
@@ -120,8 +120,10 @@ func (l *listener) updateLayout(t *binlogTable, body []byte, redefined bool) (er
 	}
 	// If the stream did not show a column's definition, it is the one in the catalog unless a later statement changes
 	// it. That statement then causes a snapshot.
-	known := newDeclaredTypes(hints.types).checkedAgainst(current.types)
-	hints.types = current.assumedTypes(nil).byColumn()
+	known := newDeclaredTypes(hints.types).checkedAgainst(current)
+	if t.layout.ambiguous != "" {
+		hints.types = current.assumedTypes(nil).byColumn()
+	}
 	maps.Copy(hints.types, known.byColumn())
 	if t.layout, err = layoutOf(t.latest, body, l.charsets, hints); err != nil {
 		return err

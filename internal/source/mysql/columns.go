@@ -27,6 +27,8 @@ type layout struct {
 	// unsized reports that the size of such a column is unknown too, so the rows of an event cannot be separated.
 	unsized      bool
 	oldTemporals []oldTemporal
+	// omitsPrecisions is set if those columns can have fractional seconds, which only MariaDB supports.
+	omitsPrecisions bool
 }
 
 // column holds the information needed to convert a binlog value to the same text as a query returns.
@@ -77,6 +79,7 @@ func layoutOf(e *replication.TableMapEvent, body []byte, charsets *charsets, hin
 		return nil, fmt.Errorf("column metadata: %w", err)
 	}
 	l.oldTemporals = oldTemporalsOf(e, hints.types)
+	l.omitsPrecisions = hints.mariadb && l.oldTemporals != nil
 	enums, sets := e.EnumStrValue, e.SetStrValue
 	count := int(e.ColumnCount)
 	for count > 1 && hints.hides(string(e.ColumnName[count-1])) {

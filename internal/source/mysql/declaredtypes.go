@@ -89,12 +89,12 @@ func (d declaredTypes) withPrecisions(columns []string) declaredTypes {
 	return newDeclaredTypes(types)
 }
 
-// withoutFractions marks the fractional precisions for which doubtful returns true as unknown. They must not be guessed,
-// because a value of one such precision is often valid in another.
-func (d declaredTypes) withoutFractions(doubtful func(column, typ string) bool) declaredTypes {
+// withoutPrecisions marks the precisions for which doubtful returns true as unknown. They must not be guessed, because a
+// value of one precision is often valid in another.
+func (d declaredTypes) withoutPrecisions(doubtful func(column, typ string, digits int) bool) declaredTypes {
 	types := d.byColumn()
 	for column, typ := range types {
-		if digits, _ := precisionOf(typ); digits > 0 && doubtful(column, typ) {
+		if digits, known := precisionOf(typ); known && doubtful(column, typ, digits) {
 			types[column] = declaredPrecision + "?"
 		}
 	}
@@ -104,14 +104,18 @@ func (d declaredTypes) withoutFractions(doubtful func(column, typ string) bool) 
 // confirmedBy keeps only the fractional precisions that other has too.
 func (d declaredTypes) confirmedBy(other declaredTypes) declaredTypes {
 	types := other.byColumn()
-	return d.withoutFractions(func(column, typ string) bool { return types[column] != typ })
+	return d.withoutPrecisions(func(column, typ string, digits int) bool { return digits > 0 && types[column] != typ })
 }
 
-// checkedAgainst keeps only the fractional precisions that the catalog does not contradict. The statement that changed
-// one may be further on in the binlog, but it may also have run earlier without being logged.
-func (d declaredTypes) checkedAgainst(catalog declaredTypes) declaredTypes {
-	types := catalog.byColumn()
-	return d.withoutFractions(func(column, typ string) bool { return types[column] != "" && types[column] != typ })
+// checkedAgainst keeps only the precisions that the catalog does not contradict. The statement that changed one may be
+// further on in the binlog, but it may also have run earlier without being logged. Whole seconds are kept if the column
+// has left the old format, as it does by default when it gains a fraction. The binlog shows that change.
+func (d declaredTypes) checkedAgainst(catalog *table) declaredTypes {
+	types := catalog.types.byColumn()
+	return d.withoutPrecisions(func(column, typ string, digits int) bool {
+		differs := types[column] != "" && types[column] != typ
+		return differs && (digits > 0 || catalog.hasOldFormat(column))
+	})
 }
 
 // assumedTypes returns the types to use for a table until the stream has caught up with the catalog. Fractional

@@ -34,9 +34,14 @@ type oldTemporal struct {
 
 func (c oldTemporal) size() int { return oldTemporalSizes[c.typ][c.digits] }
 
-// hasOldFractions reports whether a column is known to have fractional seconds in an old format.
-func (l *layout) hasOldFractions() bool {
-	return slices.ContainsFunc(l.oldTemporals, func(c oldTemporal) bool { return c.digits > 0 })
+// oldFormatComment ends the catalog's type of a column in an old format.
+const oldFormatComment = "/* mariadb-5.3 */"
+
+// hasOldFormat reports whether the column with a lower-case name is in an old temporal format.
+func (t *table) hasOldFormat(name string) bool {
+	return slices.ContainsFunc(t.columns, func(c catalogColumn) bool {
+		return strings.ToLower(c.name) == name && strings.HasSuffix(c.typ, oldFormatComment)
+	})
 }
 
 // oldTemporalsOf returns the columns of a table map that have an old temporal format. types is the result of

@@ -103,8 +103,10 @@ func TestOldTemporalPrecisionIsNotGuessed(t *testing.T) {
 
 func TestOldTemporalMismatchStops(t *testing.T) {
 	d, r := replicateOldTemporal(t, "create table items(id int primary key, v datetime)")
+	r.close()
 	d.script("set sql_log_bin = 0; alter table items modify v datetime(6); set sql_log_bin = 1;" +
-		"insert into items values (1, 20261221175716.123456)")
+		"insert into items values (1, 20261221175716.123456);" +
+		"set sql_log_bin = 0; alter table items modify v datetime; set sql_log_bin = 1")
 	err := r.tryDrain()
 	expectOldTemporalStop(t, err)
 	_, remedy, _ := strings.Cut(err.Error(), "run: ")
@@ -198,6 +200,35 @@ func TestOldTemporalUnseenChange(t *testing.T) {
 			r.expectStreamed(2, `"v":"03:00:00`)
 		})
 	}
+}
+
+// The bytes of the second row's value are also those of the datetime 0799-12-03 20:15:37.
+func TestOldTemporalUnseenFraction(t *testing.T) {
+	for _, stopped := range []bool{false, true} {
+		t.Run(fmt.Sprint(stopped), func(t *testing.T) {
+			d, r := replicateOldTemporal(t, "create table items(id int primary key, v datetime)")
+			d.run("insert into items values (1, 20260101)")
+			r.converge()
+			if stopped {
+				r.close()
+			}
+			d.script("set sql_log_bin = 0; alter table items modify v datetime(6); set sql_log_bin = 1;" +
+				"insert into items values (2, '2026-12-21 00:00:32.776192')")
+			r.converge()
+			d.run("insert into items values (3, 20260103000000.5)")
+			r.converge()
+			r.expectStreamed(2, `"v":"2026-01-03T00:00:00.5`)
+		})
+	}
+}
+
+func TestOldTemporalConvertedWhileLagging(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(id int primary key, v datetime)")
+	r.close()
+	d.script("insert into items values (1, 20260102);" +
+		"set global mysql56_temporal_format = on; alter table items modify v datetime(6)")
+	r.converge()
+	r.expectStreamed(1, `"v":"2026-01-02T00:00:00"`)
 }
 
 func TestOldTemporalFractionIsNotARow(t *testing.T) {
