@@ -13,6 +13,7 @@ import (
 // InterleavedWrites is the system topic that records appends to Kafka-backed topics that an interleaved write moved
 // from their expected revision. Once its ID has left the deduplication window, an append is normally found at its
 // expected revision; these are found here instead. Each has its own stream, whose newest event is current.
+// The topic also holds KeyLinks.
 const InterleavedWrites = "@overtaken"
 
 // interleavedAppend is the data of an event in the InterleavedWrites topic: where the append was actually stored.

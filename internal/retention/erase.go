@@ -56,8 +56,8 @@ type eraseRequest struct {
 	actions     uint64   // the value for Erasure.Actions
 	uncounted   bool     // set if there may be more actions than that
 
-	repositories      []event.ErasureRepository // the value for Erasure.Repositories
-	keySearchDeadline time.Time                 // see findRowKeys
+	repositories []event.ErasureRepository // the value for Erasure.Repositories
+	keySearch    *keySearch                // shared with the other requests of a call, or nil
 }
 
 // erasesStream reports whether the request erases all events of a stream.
@@ -118,11 +118,12 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 			e.Unmatched, err = w.recordUnmatched(ctx, q)
 			return e, 0, err
 		}
+		w.findRowKeys(ctx, &e, q.keySearch)
 		e.End = floor + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
 	default:
 		if mayBeCapturedRow(newest) {
-			w.findRowKeys(ctx, &e, q.keySearchDeadline)
+			w.findRowKeys(ctx, &e, q.keySearch)
 		}
 		e.End = newest.Revision + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.Exact, Revision: newest.Revision}, w.Clock.Now())

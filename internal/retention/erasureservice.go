@@ -421,13 +421,17 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 	var mu sync.Mutex // guards all and err
 	var wg sync.WaitGroup
 	startedAt, slots := s.r.o.Clock.Now(), make(chan struct{}, maxConcurrentRequests)
+	searches := map[uint32]*keySearch{} // by shard
 	for i := range requests {
 		q, number := &requests[i], info.ShardOf(requests[i].Key)
 		w := s.r.workers.get(number)
 		if w == nil {
 			continue
 		}
-		q.keySearchDeadline = startedAt.Add(keySearchTimeout)
+		if searches[number] == nil {
+			searches[number] = &keySearch{deadline: startedAt.Add(keySearchTimeout)}
+		}
+		q.keySearch = searches[number]
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()

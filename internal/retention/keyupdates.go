@@ -1,95 +1,133 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/logscan"
-	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Only the IDs of two events link the streams of a row whose key was updated; see tabledef.KeyUpdateID. A removal
-// therefore records the other key before it hides the events.
+// A removal records the other keys of a captured row before it hides the events. They come from event.KeyLinks or, for
+// the events of earlier releases, from package fallback.
 
 const (
-	typeRowInserted = "RowInserted"
-	typeRowDeleted  = "RowDeleted"
 	// maxRowKeys limits event.Erasure.RowKeys.
 	maxRowKeys = 16
-	// keySearchTimeout limits the searches of one call, so that they cannot make its erasures time out.
+	// keySearchTimeout limits the inferences of one call, so that they cannot make its erasures time out.
 	keySearchTimeout = leaderTimeout / 5
-	// shortStreamEvents is the number of a stream's events that are examined even after that timeout.
-	shortStreamEvents = 256
-	// maxOutsideCommit is the number of events that are examined beyond a commit, because a transaction may be split.
-	maxOutsideCommit = 8
 )
 
-// mayBeCapturedRow reports whether a stream may belong to a captured row, given its newest event or nil.
+// keySearch is the state that the requests of one call share for a topic and a shard.
+type keySearch struct {
+	deadline time.Time // or zero for none
+
+	once     sync.Once
+	removed  event.TopicRemoval
+	unlinked *fallback.KeyUpdates
+	err      error
+}
+
+// mayBeCapturedRow reports whether a stream may belong to a captured row, given its newest event.
 func mayBeCapturedRow(newest *eventwire.Recorded) bool {
-	return newest != nil && (strings.HasPrefix(newest.Type, "Row") || newest.Type == "gesta.refused")
+	return strings.HasPrefix(newest.Type, "Row") ||
+		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type)
 }
 
 // findRowKeys sets e.RowKeys and e.RowKeysIncomplete. It returns no error, because an unreadable event must not prevent
-// an erasure. A zero deadline means none.
-func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, deadline time.Time) {
-	isLate := func() bool { return !deadline.IsZero() && w.Clock.Now().After(deadline) }
-	spec := streamSpec(e.Topic, e.Key)
-	spec.Stale = true // the caller has just read the newest event
-	examined := 0
-	for change, err := range logscan.Events(ctx, w.Log.Read, spec) {
-		examined++
-		if err != nil || examined > shortStreamEvents && isLate() {
-			e.RowKeysIncomplete = true
-			return
+// an erasure. s may be nil.
+func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch) {
+	s = cmp.Or(s, &keySearch{})
+	s.once.Do(func() { s.err = w.prepareKeySearch(ctx, e.Topic, s) })
+	if err := w.addLinkedKeys(ctx, e, s.removed.DeletedUpTo); err != nil {
+		e.RowKeysIncomplete = true
+	}
+	if s.err != nil {
+		e.RowKeysIncomplete = true
+		return
+	}
+	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
+	keys, complete := s.unlinked.Find(ctx, e.Key, isLate)
+	addRowKeys(e, keys...)
+	e.RowKeysIncomplete = e.RowKeysIncomplete || !complete
+}
+
+// prepareKeySearch sets s.removed and s.unlinked.
+func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearch) error {
+	all, _, err := w.Shard.RemovedTopics()
+	if err != nil {
+		return err
+	}
+	s.removed = (&ShardLosses{Topics: all}).Topic(topic)
+	linkedFrom, err := w.keyLinksFrom(ctx)
+	if err != nil {
+		return err
+	}
+	s.unlinked = fallback.NewKeyUpdates(ctx, w.Log.Read, s.removed, linkedFrom)
+	return nil
+}
+
+// keyLinksFrom returns the lowest coverage.Record.KeyLinksFrom of the shard's current and former sources, by name.
+func (w *Worker) keyLinksFrom(ctx context.Context) (map[string]uint64, error) {
+	const streamsPerPage = 1000
+	from := map[string]uint64{}
+	var after []byte
+	for {
+		prefix := []byte(coverage.SourceKey(""))
+		sources, more, err := w.Log.Streams([]byte(event.Tables), prefix, after, after != nil, streamsPerPage)
+		if err != nil {
+			return nil, err
 		}
-		isInsertion := string(change.Type) == typeRowInserted
-		if !isInsertion && string(change.Type) != typeRowDeleted {
-			continue
+		for _, stream := range sources {
+			r, err := loadCoverage(ctx, w.Log, string(stream.Key))
+			if err != nil {
+				return nil, err
+			}
+			if r.KeyLinksFrom > 0 {
+				from[r.Source] = min(r.KeyLinksFrom, cmp.Or(from[r.Source], r.KeyLinksFrom))
+			}
+			after = stream.Key
 		}
-		id, updatesKey := tabledef.OtherKeyUpdateID(string(change.ID), isInsertion)
-		if !updatesKey {
-			continue
-		}
-		if isLate() {
-			e.RowKeysIncomplete = true
-			return
-		}
-		if key, found := w.findOtherKey(ctx, change, id); found {
-			addRowKeys(e, key)
-		} else {
-			e.RowKeysIncomplete = true
+		if !more || len(sources) == 0 {
+			return from, nil
 		}
 	}
 }
 
-// findOtherKey returns the key of the other event of a key update, which has the given ID. A commit groups its events by
-// stream, so that event can be on either side.
-func (w *Worker) findOtherKey(ctx context.Context, e *logscan.Event, id string) (key string, found bool) {
-	spec := event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.Number, Number: e.Offset}, Stale: true}
-	isInsertion := string(e.Type) == typeRowInserted
-	spec.Backwards = isInsertion
-	adjacent, opposite := spec, spec
-	adjacent.Limit = 2 // the usual case needs no full batch
-	opposite.Backwards = !isInsertion
-	for _, spec := range []event.ReadSpec{adjacent, spec, opposite} {
-		outside := 0
-		for other, err := range logscan.Events(ctx, w.Log.Read, spec) {
-			if err != nil || outside == maxOutsideCommit {
-				break
-			}
-			if string(other.ID) == id && string(other.Topic) == string(e.Topic) {
-				return string(other.Key), true
-			}
-			if other.Recorded != e.Recorded {
-				outside++
-			}
-		}
+// addLinkedKeys adds the keys to which the stream has a link after an offset.
+func (w *Worker) addLinkedKeys(ctx context.Context, e *event.Erasure, after uint64) error {
+	prefix := []byte(event.KeyLinkPrefix(e.Topic, e.Key))
+	links, more, err := w.Log.Streams([]byte(event.KeyLinks), prefix, nil, false, maxRowKeys)
+	if err != nil {
+		return err
 	}
-	return "", false
+	e.RowKeysIncomplete = e.RowKeysIncomplete || more
+	slices.SortFunc(links, func(a, b event.StreamHead) int { return cmp.Compare(a.Offset, b.Offset) })
+	for _, stream := range links {
+		if stream.Offset <= after {
+			continue
+		}
+		link, err := w.newest(ctx, event.KeyLinks, string(stream.Key))
+		if err != nil {
+			return err
+		}
+		if link == nil { // it has just been trimmed
+			continue
+		}
+		other, err := event.ParseKeyLink(e.Topic, e.Key, link.Data)
+		if err != nil {
+			return err
+		}
+		addRowKeys(e, other)
+	}
+	return nil
 }
 
 // addRowKeys adds keys to e.RowKeys, up to the limit.

@@ -11,41 +11,162 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 )
 
-// rowChange returns the commit of a change. All have the same time, like those of one transaction.
-func rowChange(key, typ, id string) *event.Commit {
-	return event.NewSystem("t", key, event.Expect{}, &event.Event{ID: id, Type: typ, Time: time.Unix(1, 0)}, nil)
+// capture writes changes as the source shop does.
+type capture struct {
+	*fixture
+	ids   int64
+	links bool
 }
 
-// keyUpdate returns the commit of a source's nth key update.
-func keyUpdate(n int, from, to string) *event.Commit {
-	id := func(counter int) string { return "w-0" + strconv.FormatInt(int64(counter), 36) }
-	return rowChange(from, typeRowDeleted, id(2*n+1)).With(rowChange(to, typeRowInserted, id(2*n+2)))
+// newCapture returns a source of release 0.5.
+func newCapture(t *testing.T) *capture {
+	return &capture{fixture: newMemoryFixture(t, smallLimits(), 1)}
 }
+
+// upgrade makes the source write links.
+func (x *capture) upgrade() {
+	_, end, err := x.w.Log.Head(x.t.Context(), []byte(event.Tables), nil)
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	x.append(coverage.NewCommit(coverage.SourceKey("id"), coverage.Record{Source: "shop", KeyLinksFrom: end.Offset + 1}))
+	x.links = true
+}
+
+// change returns the commit of the next event, whose transaction is identified by the clock.
+func (x *capture) change(key, typ string) *event.Commit {
+	x.ids++
+	e := &event.Event{ID: "abcdefghijklm-" + strconv.FormatInt(x.ids, 36), Source: "shop", Type: typ, Time: x.clock.Now()}
+	return event.NewSystem("t", key, event.Expect{}, e, nil)
+}
+
+// commit writes one transaction.
+func (x *capture) commit(c *event.Commit) {
+	x.append(c)
+	x.clock.Advance(time.Millisecond)
+}
+
+func (x *capture) updateKey(from, to string) {
+	c := x.change(from, "RowDeleted").With(x.change(to, "RowInserted"))
+	if x.links {
+		c = event.NewKeyLink("t", from, to).With(event.NewKeyLink("t", to, from)).With(c)
+	}
+	x.commit(c)
+}
+
+// compact updates the given rows, and removes all superseded events.
+func (x *capture) compact(keys ...string) {
+	for _, key := range keys {
+		x.commit(x.change(key, "RowUpdated"))
+	}
+	x.w.Rules["t"] = Policy{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
+	for range 4 {
+		x.round(2 * time.Minute)
+	}
+	if got := x.revisions("t", keys[0]); len(got) != 1 {
+		x.t.Fatalf("compaction has left the revisions %v, want one", got)
+	}
+}
+
+// expectReceipt erases a stream, and checks the other keys and the warning of its receipt.
+func (x *capture) expectReceipt(q eraseRequest, warns bool, keys ...string) {
+	x.t.Helper()
+	q.Topic, q.Erase = "t", true
+	e, _, err := x.w.execute(x.t.Context(), &q)
+	l := Lineage{Read: x.w.Log.Read}
+	text := fmt.Sprint(l.copiesOfRow(x.t.Context(), &e, nil))
+	if err != nil || !slices.Equal(e.RowKeys, keys) || strings.Contains(text, "could not be traced") != warns {
+		x.t.Errorf("%s: got %q, %s, %v; want %q, and a warning: %t", q.Key, e.RowKeys, text, err, keys, warns)
+	}
+}
+
+func preview(key string) eraseRequest { return eraseRequest{Key: key, Dry: true} }
 
 func TestRowCopiesAfterKeyUpdate(t *testing.T) {
-	x := newMemoryFixture(t, smallLimits(), 1)
-	for i := range shortStreamEvents {
-		x.append(rowChange("ann", typeRowInserted, fmt.Sprint("v-", i)))
+	for _, upgraded := range []bool{false, true} {
+		x := newCapture(t)
+		if upgraded {
+			x.upgrade()
+		}
+		x.updateKey("old", "ann")
+		x.updateKey("ann", "new")
+		for _, erase := range []bool{false, true} {
+			x.remove(eraseRequest{Topic: "t", Key: "ann", Erase: erase})
+			x.round(time.Second)
+			x.put("t", "ann", newID(), 1, nil)
+		}
+		e, _, err := x.w.erasure(t.Context(), "t/ann")
+		if err != nil || !slices.Equal(e.RowKeys, []string{"old", "new"}) {
+			t.Fatalf("upgraded %t: got %+v, %v; want the keys old and new", upgraded, e, err)
+		}
+		x.remove(eraseRequest{Topic: "t", Key: "new", Erase: true})
+		l := Lineage{Read: x.w.Log.Read}
+		if got := l.copiesOfRow(t.Context(), e, nil); len(got) != 1 || !strings.Contains(got[0].Reason, "stream t/old ") {
+			t.Errorf("upgraded %t: got %v, want only t/old", upgraded, got)
+		}
 	}
-	between := rowChange("other", "RowUpdated", "w-y")
-	x.append(rowChange("old", typeRowDeleted, "w-0z").With(between).With(rowChange("ann", typeRowInserted, "w-010")))
-	x.append(rowChange("new", typeRowInserted, "w-012").With(rowChange("ann", typeRowDeleted, "w-011")))
-	x.append(rowChange("bystander", typeRowDeleted, "w-13").With(rowChange("ann", typeRowInserted, "w-14")))
-	for _, erase := range []bool{false, true} {
-		x.remove(eraseRequest{Topic: "t", Key: "ann", Erase: erase})
-		x.round(time.Second)
-		x.put("t", "ann", newID(), 1, nil)
+}
+
+// A new installation names exactly the updated keys, and never warns.
+func TestKeyLinksOutliveTheirEvents(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	x.updateKey("old", "ann")
+	x.commit(x.change("bystander", "RowDeleted").With(x.change("bob", "RowInserted")))
+	x.expectReceipt(preview("bob"), false)
+	x.compact("ann", "bob")
+	x.expectReceipt(preview("bob"), false)
+	x.expectReceipt(preview("bystander"), false)
+	x.expectReceipt(eraseRequest{Key: "ann"}, false, "old")
+	x.round(time.Second)
+	x.expectReceipt(eraseRequest{Key: "old"}, false, "ann")
+
+	for i := range maxRowKeys + 1 {
+		x.updateKey("bob", fmt.Sprint(i))
 	}
-	e, _, err := x.w.erasure(t.Context(), "t/ann")
-	if err != nil || !slices.Equal(e.RowKeys, []string{"old", "new"}) {
-		t.Fatalf("got %+v, %v; want the keys old and new", e, err)
+	e, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "t", Key: "bob"})
+	if err != nil || len(e.RowKeys) != maxRowKeys || !e.RowKeysIncomplete {
+		t.Errorf("got %+v, %v; want %d keys and a warning", e, err, maxRowKeys)
 	}
-	x.remove(eraseRequest{Topic: "t", Key: "new", Erase: true})
-	l := Lineage{Read: x.w.Log.Read}
-	if got := l.copiesOfRow(t.Context(), e, nil); len(got) != 1 || !strings.Contains(got[0].Reason, "stream t/old ") {
-		t.Errorf("got %v, want only t/old", got)
+}
+
+func TestKeyLinksEndWithTheirTopic(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	x.updateKey("old", "ann")
+	x.w.DroppedTopics = func() map[string][]uint32 { return map[string][]uint32{"t": {1}} }
+	x.w.TopicClosed = func(context.Context, string, uint32) error { return nil }
+	x.round(time.Minute)
+	x.commit(x.change("ann", "RowRead"))
+	x.expectReceipt(preview("ann"), false)
+}
+
+func TestKeyUpdatesOfEarlierRelease(t *testing.T) {
+	x := newCapture(t)
+	x.ids = 34
+	deleted, inserted, between := x.change("old", "RowDeleted"), x.change("ann", "RowInserted"), x.change("x", "RowRead")
+	x.commit(inserted.With(between).With(deleted))
+	x.commit(x.change("gone", "RowDeleted"))
+	x.commit(x.change("bob", "RowInserted"))
+	x.commit(x.change("last", "RowDeleted"))
+	x.expectReceipt(preview("ann"), false, "old")
+	x.upgrade()
+	x.ids = 1000
+	x.commit(x.change("bystander", "RowDeleted").With(x.change("carl", "RowInserted")))
+	x.expectReceipt(preview("ann"), false, "old")
+	x.expectReceipt(preview("old"), false, "ann")
+	for _, key := range []string{"gone", "bob", "last", "bystander", "carl"} {
+		x.expectReceipt(preview(key), false)
+	}
+
+	x.compact("ann")
+	x.expectReceipt(preview("ann"), true)
+	x.expectReceipt(preview("old"), true)
+	for _, key := range []string{"gone", "bob", "bystander", "carl"} {
+		x.expectReceipt(preview(key), false)
 	}
 }
 
@@ -60,34 +181,22 @@ func (l streamsOnlyLog) Read(ctx context.Context, spec event.ReadSpec) (event.Re
 }
 
 func TestIncompleteKeySearchIsReported(t *testing.T) {
-	for name, obstruct := range map[string]func(*fixture, *eraseRequest){
-		"timeout":    func(x *fixture, q *eraseRequest) { q.keySearchDeadline = x.clock.Now().Add(-time.Second) },
-		"read error": func(x *fixture, _ *eraseRequest) { x.w.Log = streamsOnlyLog{x.w.Log} },
-		"removed event": func(x *fixture, _ *eraseRequest) {
-			x.remove(eraseRequest{Topic: "t", Key: "old"})
-			x.round(time.Second)
-		},
-		"too many keys": func(x *fixture, _ *eraseRequest) {
-			for i := range maxRowKeys {
-				x.append(keyUpdate(i+1, "ann", fmt.Sprint(i)))
-			}
-		},
+	for name, obstruct := range map[string]func(*capture, *eraseRequest){
+		"timeout":    func(x *capture, q *eraseRequest) { q.keySearch = &keySearch{deadline: x.clock.Now().Add(-1)} },
+		"read error": func(x *capture, _ *eraseRequest) { x.w.Log = streamsOnlyLog{x.w.Log} },
 	} {
-		x := newMemoryFixture(t, smallLimits(), 1)
-		x.append(keyUpdate(0, "old", "ann"))
-		x.append(rowChange("bob", typeRowInserted, "v-1"))
-		q := eraseRequest{Topic: "t", Erase: true}
-		obstruct(x, &q)
-		for key, want := range map[string]bool{"ann": true, "bob": false} {
-			q.Key = key
-			x.remove(q)
-			x.put("t", key, newID(), 1, nil)
-			e, _, err := x.w.execute(t.Context(), &q) // a later erasure keeps the warning
-			l := Lineage{Read: x.w.Log.Read}
-			got := l.copiesOfRow(t.Context(), &e, nil)
-			if err != nil || strings.Contains(fmt.Sprint(got), "could not be traced") != want {
-				t.Errorf("%s: got %v, %v for %s; want a warning: %t", name, got, err, key, want)
+		t.Run(name, func(t *testing.T) {
+			x := newCapture(t)
+			x.updateKey("old", "ann")
+			x.commit(x.change("bob", "RowRead"))
+			var q eraseRequest
+			obstruct(x, &q)
+			for key, warns := range map[string]bool{"ann": true, "bob": false} {
+				q.Key = key
+				x.expectReceipt(q, warns)
+				x.put("t", key, newID(), 1, nil)
+				x.expectReceipt(q, warns) // a later erasure keeps the warning
 			}
-		}
+		})
 	}
 }

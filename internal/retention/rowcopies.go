@@ -49,10 +49,11 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 		}
 	}
 	for _, key := range e.RowKeys {
-		addStream(e.Topic, key, "the row's key was updated, but another row may have used either key too")
+		addStream(e.Topic, key, "the row's key appears to have been updated, but another row may have used either key")
 	}
 	if e.RowKeysIncomplete {
-		add(e.Topic, fmt.Sprintf("the key updates of stream %s could not be traced completely; "+
+		add(e.Topic, fmt.Sprintf("the key updates of stream %s could not be traced completely: "+
+			"there are too many, an event is unreadable, or events that release 0.5 or earlier captured are gone; "+
 			"if the row has had other keys, erase their streams too, unless you already have", usertext.ShellWord(e.Name())))
 	}
 	for _, c := range changes {

@@ -16,7 +16,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // TypeRefused is the type of the placeholder event that replaces an event that could not be written.
@@ -74,7 +73,7 @@ func (b *commitBuilder) forTables() {
 	b.limits.MetadataBytes += b.limits.EventBytes
 }
 
-// newID returns a new event ID. tabledef.KeyUpdateID depends on its form.
+// newID returns a new event ID.
 func (b *commitBuilder) newID() string {
 	b.ids++
 	var room [64]byte
@@ -132,7 +131,29 @@ func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 	// Generated IDs are unique, and the checkpoint's revision prevents a repeated write, so the shard need not look
 	// them up.
 	c.AlreadyStored = b.verbatim || !slices.ContainsFunc(w.Events, func(e Event) bool { return e.ID != "" })
+	b.addKeyLinks(c, w.Events)
 	return b.addErasures(w, events, c.With(events)), nil
+}
+
+// addKeyLinks adds to c the links between the two streams of each key update.
+func (b *commitBuilder) addKeyLinks(c *event.Commit, events []Event) {
+	type link struct{ topic, key, other string }
+	added := map[link]bool{}
+	for i := range events {
+		e := &events[i]
+		if e.FormerKey == nil || *e.FormerKey == e.Key {
+			continue
+		}
+		if max(len(e.Key), len(*e.FormerKey)) > b.limits.KeyBytes { // one stream has only a placeholder
+			continue
+		}
+		for _, l := range []link{{e.Topic, *e.FormerKey, e.Key}, {e.Topic, e.Key, *e.FormerKey}} {
+			if !added[l] {
+				added[l] = true
+				c.With(event.NewKeyLink(l.topic, l.key, l.other))
+			}
+		}
+	}
 }
 
 // addErasures adds to c an erasure for each stream whose tombstone asks for the earlier events to be removed.
@@ -186,9 +207,6 @@ func (b *commitBuilder) event(e *Event, renamed bool) event.Event {
 	}
 	if renamed || e.ID == "" {
 		built.ID = b.newID()
-		if e.UpdatesKey {
-			built.ID = tabledef.KeyUpdateID(built.ID)
-		}
 	}
 	if e.ContentType == "" && len(e.Data) > 0 && !b.verbatim {
 		built.ContentType = contentTypeJSON

@@ -1,12 +1,15 @@
 package source
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/limits"
-	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Every invalid event must have a valid placeholder, or the source would stall forever.
@@ -31,23 +34,44 @@ func TestRefusedEventPlaceholder(t *testing.T) {
 	}
 }
 
-func TestIDsLinkOnlyKeyUpdates(t *testing.T) {
+// Key updates have the IDs that release 0.5 generates, and each stream has one link to the other.
+func TestKeyUpdateIsRecordedOutsideItsEvents(t *testing.T) {
 	lim := limits.Default()
 	b := newCommitBuilder("k", "shop", "shop", &lim, "me")
-	for i := range 100 {
-		want := i%3 > 0
-		c, err := b.eventCommit([]Event{
-			{Topic: "t", Key: "old", Type: "RowDeleted", UpdatesKey: want},
-			{Topic: "t", Key: "new", Type: "RowInserted", UpdatesKey: want},
-		}, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ids := []string{string(c.Streams[0].Events[0].ID), string(c.Streams[1].Events[0].ID)}
-		for n, id := range ids {
-			if other, ok := tabledef.OtherKeyUpdateID(id, n == 1); ok != want || ok && other != ids[1-n] {
-				t.Errorf("%s is linked to %q; want a link to %s: %t", id, other, ids[1-n], want)
+	b.ids = 33
+	c, err := b.build(&Write{Patch: []byte("{}"), Events: []Event{
+		{Topic: "t", Key: "former", Type: "RowDeleted"},
+		{Topic: "t", Key: "current", Type: "RowInserted", FormerKey: new("former")},
+		{Topic: "t", Key: "current", Type: "RowDeleted"},
+		{Topic: "t", Key: "former", Type: "RowInserted", FormerKey: new("current")},
+		{Topic: "t", Key: "other", Type: "RowInserted"},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ids, links []string
+	for _, s := range c.Streams[1:] {
+		for _, e := range s.Events {
+			if string(s.Topic) != event.KeyLinks {
+				ids = append(ids, string(e.ID))
+				continue
+			}
+			for _, key := range []string{"former", "current", "other"} {
+				if bytes.Contains(slices.Concat(s.Key, e.Bytes), []byte(key)) {
+					t.Errorf("the link %s contains the key %s, want no key", s.Key, key)
+				}
+				if strings.HasPrefix(string(s.Key), event.KeyLinkPrefix("t", key)) {
+					_, _, data := eventwire.ViewPayload(e.Bytes)
+					other, _ := event.ParseKeyLink("t", key, data)
+					links = append(links, key+" to "+other)
+				}
 			}
 		}
+	}
+	if want := []string{"me-y", "me-11", "me-z", "me-10", "me-12"}; !slices.Equal(ids, want) {
+		t.Errorf("got the IDs %q, want %q", ids, want)
+	}
+	if want := []string{"former to current", "current to former"}; !slices.Equal(links, want) {
+		t.Errorf("got the links %q, want %q", links, want)
 	}
 }

@@ -193,7 +193,6 @@ type Event struct {
 	Type          string
 	SchemaVersion uint32
 	ReadAhead     bool   // the row may have values of a later transaction; see coverage.ReadAhead
-	UpdatesKey    bool   // it is one of the two consecutive events of a key update; see tabledef.KeyUpdateID
 	ContentType   string // defaults to application/json
 	Data          []byte
 	Time          time.Time // upstream time of the change, or zero if unknown
@@ -202,6 +201,8 @@ type Event struct {
 	Tags          []string
 	// Revision is the stream's expected revision, or 0 for any. It guards deletions that are inferred from a snapshot.
 	Revision uint64
+	// FormerKey is set on the second event of a key update, to the key of the first; see event.KeyLinks.
+	FormerKey *string
 	// ErasedInput marks a tombstone that also erases the stream's events. It names the topic in which the events that they
 	// were derived from were erased.
 	ErasedInput string

@@ -43,6 +43,7 @@ func (c *Core) Describe(feed TableDescriber) {
 	r.atOpen = c.checkpoint.only("tables", "resume").clone()
 	r.end()
 	r.request()
+	r.recordKeyLinks()
 }
 
 // Synced reports the result of Actions.Sync for the open feed. logTime is the recorded time of the checkpoint.

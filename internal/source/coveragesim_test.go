@@ -352,8 +352,31 @@ func TestHealthySourceIsCovered(t *testing.T) {
 	s.core.recorder.viewed = []string{"t"}
 	s.run(30)
 	s.expectCovered()
-	if record := s.records[coverage.SourceKey("id")]; record != nil {
-		t.Errorf("the source has the record %s, want none", record)
+	if record := s.sourceRecord(); record.Sequence != 1 || record.LastSpan != 0 {
+		t.Errorf("the source has the record %+v, want its first, without a span", record)
+	}
+}
+
+func (s *coverageSim) sourceRecord() coverage.Record {
+	record, err := coverage.Parse("", s.records[coverage.SourceKey("id")])
+	s.must(err)
+	return record
+}
+
+func TestKeyLinksStartAfterEarlierReleases(t *testing.T) {
+	s := newCoverageSim(t, 1)
+	s.run(50)
+	s.restart()
+	s.run(50)
+	if got := s.sourceRecord().KeyLinksFrom; got != 1 {
+		t.Errorf("after a restart, the links start at %d, want 1", got)
+	}
+	s.commit([]byte(`{"gesta":{"writer":"earlier"}}`))
+	want := uint64(len(s.commits)) + 1
+	s.restart()
+	s.run(50)
+	if got := s.sourceRecord().KeyLinksFrom; got != want {
+		t.Errorf("after a rollback, the links start at %d, want %d", got, want)
 	}
 }
 

@@ -52,6 +52,14 @@ func (r *recorder) sourceSpan(reason coverage.Reason) spanID {
 	return spanID{coverage.SourceKey(r.sourceID), reason}
 }
 
+// recordKeyLinks records that the following key updates have links, unless the earlier ones have too.
+func (r *recorder) recordKeyLinks() {
+	if key := coverage.SourceKey(r.sourceID); r.get(key).KeyLinksFrom == 0 || r.unrecorded {
+		r.edit(key).Source = r.name
+		r.edit(key).KeyLinksFrom = r.lastChange + 1
+	}
+}
+
 // isViewed reports whether a captured view reads one of the source's tables.
 func (r *recorder) isViewed() bool {
 	return slices.ContainsFunc(r.viewed, func(topic string) bool { return r.tables[topic] != "" })

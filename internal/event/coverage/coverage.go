@@ -74,6 +74,9 @@ type Record struct {
 	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
 	// Resolved is a copy of Heartbeat.Resolved, which outlives the checkpoint of a deleted source.
 	Resolved int64 `json:"resolved,omitempty"`
+	// KeyLinksFrom is set in the record of a SourceKey. From this offset on, the key updates that Source has captured are
+	// in event.KeyLinks.
+	KeyLinksFrom uint64 `json:"key_links_from,omitempty"`
 	// Collations has the columns of a PostgreSQL table that do not use the database's default collation, which is
 	// deterministic, or those of a MySQL table with one of the flags. It is nil if they are unknown.
 	Collations map[string]Collation `json:"collations,omitzero"`

@@ -8,6 +8,7 @@
 //	the times that a recovery has lost     meta.Fork                   ForkTimes
 //	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy, Removal
 //	the release that created a cluster     meta.Shard.CreatedLevel     CreatedLevel
+//	the update of a row's key              event.KeyLinks              KeyUpdates
 package fallback
 
 import (

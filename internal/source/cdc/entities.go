@@ -104,13 +104,17 @@ func (r *Events) appendEntities(to []source.Event, t *Table, c *Change, at Posit
 	if c.Op == Delete {
 		return append(to, r.entity(t, resource.TypeDelete, c.Old, at))
 	}
+	var formerKey *string
 	if c.Old != nil {
 		before, known := t.entities.key(c.Old)
 		if after, _ := t.entities.key(c.New); c.ChangesKey() || known && before != after {
 			to = append(to, r.entity(t, resource.TypeDelete, c.Old, at))
+			formerKey = new(to[len(to)-1].Key)
 		}
 	}
-	return append(to, r.entity(t, resource.TypeUpsert, c.New, at))
+	upsert := r.entity(t, resource.TypeUpsert, c.New, at)
+	upsert.FormerKey = formerKey
+	return append(to, upsert)
 }
 
 func (r *Events) entity(t *Table, typ string, row []Cell, at Position) source.Event {

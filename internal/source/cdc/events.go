@@ -108,8 +108,7 @@ func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Even
 		return append(to, r.row(t, TypeDeleted, c.Old, nil, at))
 	case c.ChangesKey():
 		to = append(to, r.row(t, TypeDeleted, c.Old, nil, at), r.row(t, TypeInserted, nil, c.New, at))
-		to[len(to)-2].UpdatesKey = true
-		to[len(to)-1].UpdatesKey = true
+		to[len(to)-1].FormerKey = new(to[len(to)-2].Key)
 	default:
 		to = append(to, r.row(t, TypeUpdated, c.Old, c.New, at))
 	}

@@ -1,0 +1,176 @@
+package fallback
+
+import (
+	"bytes"
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
+)
+
+const (
+	rowRead     = "RowRead"
+	rowInserted = "RowInserted"
+	rowUpdated  = "RowUpdated"
+	rowDeleted  = "RowDeleted"
+	// shortStreamEvents is the number of a stream's events that are examined even after the deadline.
+	shortStreamEvents = 256
+	// maxOutsideCommit is the number of events that a search for an ID examines beyond a commit.
+	maxOutsideCommit = 64
+)
+
+var rowTypes = [][]byte{[]byte(rowRead), []byte(rowInserted), []byte(rowUpdated), []byte(rowDeleted)}
+
+// sourceEventID matches the IDs that a source generates, and captures the writer's prefix and the counter.
+var sourceEventID = regexp.MustCompile(`^([a-z2-7]{13}-)([0-9a-z]{1,12})$`)
+
+// KeyUpdates finds the key updates that have no links. Each is a deletion and an insertion in one commit, with
+// consecutive IDs and the same time. Changes to two unrelated rows can look the same.
+// It is safe for concurrent use.
+type KeyUpdates struct {
+	read       logscan.ReadFunc
+	removed    event.TopicRemoval
+	linkedFrom map[string]uint64
+	// startsUnlinked reports whether isUnlinked applies to the topic's oldest row event.
+	startsUnlinked func() (bool, error)
+}
+
+// NewKeyUpdates returns the search for the topic that has lost the given events. linkedFrom has each source's
+// coverage.Record.KeyLinksFrom. The search must not outlive ctx.
+func NewKeyUpdates(
+	ctx context.Context, read logscan.ReadFunc, removed event.TopicRemoval, linkedFrom map[string]uint64,
+) *KeyUpdates {
+	k := &KeyUpdates{read: read, removed: removed, linkedFrom: linkedFrom}
+	k.startsUnlinked = sync.OnceValues(func() (bool, error) {
+		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(removed.Topic), Types: rowTypes, Stale: true}
+		oldest, err := logscan.First(ctx, read, spec)
+		return oldest != nil && k.isUnlinked(oldest), err
+	})
+	return k
+}
+
+// isNeeded reports whether a stream has a row of a topic whose key updates may lack links.
+func (k *KeyUpdates) isNeeded(ctx context.Context, stream event.ReadSpec) (bool, error) {
+	stream.Limit = shortStreamEvents
+	for e, err := range logscan.Events(ctx, k.read, stream) {
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(rowTypes, func(typ []byte) bool { return bytes.Equal(typ, e.Type) }) {
+			return k.startsUnlinked()
+		}
+	}
+	return false, nil
+}
+
+// isUnlinked reports whether a source that wrote no links has captured an event.
+func (k *KeyUpdates) isUnlinked(e *logscan.Event) bool {
+	from, links := k.linkedFrom[string(event.SourceOf(e.Event))]
+	return (!links || e.Offset < from) && sourceEventID.Match(e.ID)
+}
+
+// Find returns the keys to or from which a stream's row appears to have moved. The result is incomplete if isLate ends
+// the search, or if an event of an update may have been removed.
+func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (keys []string, complete bool) {
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(k.removed.Topic), Key: []byte(key), Stale: true}
+	if needed, err := k.isNeeded(ctx, spec); !needed {
+		return nil, err == nil
+	}
+	complete = true
+	var examined, revision uint64
+	for e, err := range logscan.Events(ctx, k.read, spec) {
+		examined++
+		if err != nil || examined > shortStreamEvents && isLate() {
+			return keys, false
+		}
+		if e.Revision > revision+1 && !startsRow(e) {
+			complete = false
+		}
+		revision = e.Revision
+		if string(e.Type) != rowInserted && string(e.Type) != rowDeleted || !k.isUnlinked(e) {
+			continue
+		}
+		if isLate() {
+			return keys, false
+		}
+		other, certain := k.otherEvent(ctx, e)
+		if other != nil && !slices.Contains(keys, other.Key) {
+			keys = append(keys, other.Key)
+		}
+		complete = complete && certain
+	}
+	return keys, complete
+}
+
+// startsRow reports whether the events that precede e in its stream, if any, belong to another row.
+func startsRow(e *logscan.Event) bool {
+	return string(e.Type) == rowInserted || string(e.Type) == event.Tombstone || e.Begins && string(e.Type) == rowRead
+}
+
+// otherEvent returns the event that forms a key update with an insertion or a deletion, or nil.
+func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) (other *eventwire.Recorded, certain bool) {
+	parts := sourceEventID.FindSubmatch(e.ID)
+	counter, _ := strconv.ParseUint(string(parts[2]), 36, 64) // twelve digits fit
+	isInsertion := string(e.Type) == rowInserted
+	wanted, next := rowInserted, counter+1
+	if isInsertion {
+		wanted, next = rowDeleted, counter-1
+	}
+	id := string(parts[1]) + strconv.FormatUint(next, 36)
+	found, before, err := k.findID(ctx, e, []byte(id), isInsertion)
+	if err != nil {
+		return nil, false
+	}
+	if found == nil {
+		// If a deletion has been removed, so have the earlier events of its stream. An insertion has later ones.
+		return nil, isInsertion || k.removed.Offset <= before
+	}
+	own, err := e.Decode()
+	if err != nil {
+		return nil, false
+	}
+	if found.Type != wanted || found.Topic != own.Topic || !found.Time.Equal(own.Time) {
+		return nil, true
+	}
+	return found, true
+}
+
+// findID returns the event with an ID in or near the commit of e. If there is none, before is an offset that precedes
+// the commit. A commit groups its events by stream, so the event can be on either side; backwards is the likely one.
+func (k *KeyUpdates) findID(
+	ctx context.Context, e *logscan.Event, id []byte, backwards bool,
+) (found *eventwire.Recorded, before uint64, _ error) {
+	likely := event.ReadSpec{Scope: event.ScopeAll, Backwards: backwards, Stale: true}
+	likely.From = event.Point{Kind: event.Number, Number: e.Offset}
+	adjacent, opposite := likely, likely
+	adjacent.Limit = 2 // the usual case needs no full batch
+	opposite.Backwards = !backwards
+	for _, spec := range []event.ReadSpec{adjacent, likely, opposite} {
+		outside := 0
+		for other, err := range logscan.Events(ctx, k.read, spec) {
+			if errs.CodeOf(err) == errs.Trimmed || outside == maxOutsideCommit {
+				break
+			}
+			if err != nil {
+				return nil, 0, err
+			}
+			if bytes.Equal(other.ID, id) {
+				found, err = other.Decode()
+				return found, 0, err
+			}
+			if other.Recorded != e.Recorded {
+				outside++
+			}
+			if other.Recorded < e.Recorded {
+				before = max(before, other.Offset)
+			}
+		}
+	}
+	return nil, before, nil
+}
