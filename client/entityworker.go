@@ -66,7 +66,9 @@ type scratch struct {
 }
 
 // valuePolicy returns the policy of the service.
-func (w *scratch) valuePolicy() valuePolicy { return valuePolicy{strict: w.strict, logger: w.logger} }
+func (w *scratch) valuePolicy() valuePolicy {
+	return valuePolicy{strict: w.strict, logger: w.logger, started: w.started}
+}
 
 // reset drops the references to the last task's data, and releases an oversized buffer.
 func (w *scratch) reset() {

@@ -382,9 +382,7 @@ func changedElements(sent, got reflect.Value, depth int, compare func(sent, got 
 // changedType is changed for a value in an interface, which is decoded as another type. JSON's own values, which are
 // nil, booleans, numbers, strings, and slices and maps of them, are compared by content.
 func changedType(sent, got reflect.Value, depth int) *valueError {
-	for sent.Kind() == reflect.Interface || sent.Kind() == reflect.Pointer {
-		sent = sent.Elem()
-	}
+	sent = heldValue(sent)
 	if got.Kind() == reflect.Interface {
 		got = got.Elem()
 	}
@@ -405,5 +403,5 @@ func changedType(sent, got reflect.Value, depth int) *valueError {
 	case (kind == reflect.String || kind == reflect.Bool) && kind == got.Kind():
 		return differsUnless(sent.Convert(got.Type()).Equal(got))
 	}
-	return refuse("holds a %v, but JSON does not record the type in an interface; use a concrete type, or a pointer field for each alternative", sent.Type())
+	return lostType(sent.Type())
 }

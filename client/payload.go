@@ -129,6 +129,9 @@ func (c *valueCodec) write(dst []byte, v any, name string, typed bool, p valuePo
 	if err != nil {
 		return e, err
 	}
+	if p.started && !typed && c.traits.dynamic && e.change == nil {
+		e.change = lostVariants(reflect.ValueOf(v)).under(name)
+	}
 	return e, p.admit(c, e.change)
 }
 

@@ -8,8 +8,9 @@ import (
 
 // valuePolicy decides what happens to a value that can be encoded, but will not be read back identically.
 type valuePolicy struct {
-	strict bool         // refuse the value
-	logger *slog.Logger // or else warn here; nil selects the default logger
+	strict  bool         // refuse the value
+	logger  *slog.Logger // or else warn here; nil selects the default logger
+	started bool         // also check lostVariants, whose values older programs may send
 }
 
 // maxWarnings limits the warnings that are remembered for one type. Only a recursive type has unlimited paths.
@@ -50,7 +51,7 @@ func (p valuePolicy) admit(c *valueCodec, change *valueError) error {
 
 // valuePolicy returns the policy for the values that the client encodes.
 func (c *Client) valuePolicy() valuePolicy {
-	return valuePolicy{strict: c.opts.Strict, logger: c.opts.Logger}
+	return valuePolicy{strict: c.opts.Strict, logger: c.opts.Logger, started: c.build != nil}
 }
 
 // policy returns the policy for the kind's values, given that of a client or service.
