@@ -99,6 +99,7 @@
 // The handler samples its snapshots, and warns once of a field that has the same data after a load but can behave
 // differently: an int in an interface, a time with a location, an empty map that becomes nil, a collection that loses a
 // setting, or a second reference to a map or a struct. Such a snapshot is stored, even with Strict.
+// With [Start], a state takes no snapshot while a value in one of its interfaces would be loaded as another type.
 //
 // A snapshot that would change the state is skipped until the next one is due. Warnings go to [Service.Logger] or
 // [Options.Logger], or else to the default logger.

@@ -288,7 +288,7 @@ func (ew *entityWorker[S, C, E]) decide(
 		into.State, err = ew.writeState(w, h, a, c.ReturnState)
 		if problem, ok := errors.AsType[*valueError](err); ok && !c.ReturnState {
 			// The events are intact, so the command does not have to fail.
-			ew.warnNoSnapshot(w, errors.New(problem.pattern()+": "+problem.problem))
+			ew.warnNoSnapshot(w, problem.forLog())
 			into.EarlierStates, want.budget, err = nil, 0, nil
 			h.nextSnapshot = h.revision + uint64(cmp.Or(max(ew.SnapshotEvery, 0), defaultSnapshotInterval))
 		} else {
@@ -428,14 +428,24 @@ func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *res
 	if err := ew.verifyState(w, h); err != nil {
 		return nil, err
 	}
-	change, err := ew.stateData(w, h)
+	encoded, err := ew.stateData(w, h)
 	if err != nil {
 		return nil, err
 	}
+	change := encoded.change
 	policy := ew.policy(w.valuePolicy())
 	policy.strict = policy.strict || !requested
 	if err := policy.admit(&ew.state, change); err != nil {
 		return nil, fmt.Errorf("cannot encode state: %w", err)
+	}
+	if w.started && change == nil && ew.state.traits.dynamic && ew.takesSnapshots() {
+		change = changedTypes(h.state, encoded.received)
+		if change != nil && !requested {
+			return nil, fmt.Errorf("cannot encode state: %w", change)
+		}
+		if change != nil { // its data is complete, so the caller can use it
+			ew.warnNoSnapshot(w, change.forLog())
+		}
 	}
 	s := &handling.State{Version: ew.StateVersion, Payload: handling.Payload{Type: ew.stateType(), ContentType: ew.state.content, Data: a.copyBytes(w.data)}}
 	if change != nil {
@@ -446,16 +456,16 @@ func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *res
 	return s, nil
 }
 
-// stateData encodes the state into w.data, updates its size estimate, and returns the parts that the encoding changes.
-func (ew *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (change *valueError, err error) {
+// stateData encodes the state into w.data, and updates its size estimate.
+func (ew *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (e encodedValue, err error) {
 	defer ew.recoverPanic(w, h, "state encoding", &err)
-	e, err := ew.appendState(w.data[:0], h.state)
+	e, err = ew.appendState(w.data[:0], h.state)
 	if err != nil {
-		return nil, fmt.Errorf("cannot encode state: %w", err)
+		return e, fmt.Errorf("cannot encode state: %w", err)
 	}
 	w.data = e.data
 	h.stateBytes, h.foldedBytes = int64(len(w.data)), 0
-	return e.change, nil
+	return e, nil
 }
 
 // codecCache caches the codecs of reply and payload types.

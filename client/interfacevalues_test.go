@@ -2,8 +2,10 @@ package client
 
 import (
 	"bytes"
+	"encoding/json"
 	"log/slog"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,5 +85,31 @@ func TestLargeIntegerInAReplyIsExact(t *testing.T) {
 	var got any
 	if err != nil || reply.Into(&got) != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %#v, %v", got, err)
+	}
+}
+
+// A loaded state would have a float64 in place of the int, so that its count would start again.
+func TestStartStoresNoSnapshotThatChangesAType(t *testing.T) {
+	for _, started := range []bool{true, false} {
+		kind := keeper(func(s boxed[any], _ secretAdded) boxed[any] {
+			n, _ := s.X.(int)
+			return boxed[any]{n + 1}
+		})
+		kind.SnapshotEvery = 1
+		task := &handling.Task{Session: 1, StateAt: 1}
+		task.Commands = []*handling.Command{{Name: "Add"}, {Name: "Add", ReturnState: true}}
+		result, log := runStrictTask(t, kind, started, task)
+
+		first, returned := result.Decisions[0], result.Decisions[1].State
+		if first.Verdict != handling.Accepted || (first.State == nil) != started {
+			t.Errorf("started %t: got %+v", started, first)
+		}
+		var state boxed[int]
+		if err := json.Unmarshal(returned.Data, &state); err != nil || state.X != 2 {
+			t.Errorf("started %t: got the state %s, %v", started, returned.Data, err)
+		}
+		if strings.HasSuffix(returned.Type, incompleteState) != started || !strings.Contains(log, "state.X") {
+			t.Errorf("started %t: got the type %s and the log %s", started, returned.Type, log)
+		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // A loss is a part of a state that has the same data after a snapshot, but can behave differently: an empty map that
 // becomes nil, an int that becomes a float64, or a missing comparator. Many programs do not depend on it, so it causes
-// a warning even with Strict, and the snapshot is stored.
+// a warning even with Strict, and the snapshot is stored. With Start, a changed type prevents the snapshot.
 
 const (
 	// lossSampleInterval selects the snapshots that are searched for losses, which is too slow for every command.
@@ -75,8 +75,16 @@ func (m *model[S, C, E]) warnOfLosses(w *scratch, state S, data []byte) {
 	}
 }
 
+// changedTypes returns the values in a state's interfaces that have another type in its decoded copy. A type assertion
+// in Decide or Fold would have another result after a load.
+func changedTypes(state, loaded any) *valueError {
+	return lossSearch{typesOnly: true}.compare(reflect.ValueOf(state), reflect.ValueOf(loaded)).under("state")
+}
+
 // lossSearch compares a value with its decoded copy.
 type lossSearch struct {
+	// typesOnly limits the search to the types in interfaces.
+	typesOnly bool
 	// settingsOnly limits the search to unexported fields other than maps.
 	settingsOnly bool
 	depth        int
@@ -105,7 +113,7 @@ func (s lossSearch) compare(live, loaded reflect.Value) (all *valueError) {
 		return nil
 	}
 	if problem := lostForm(live, loaded); problem != nil {
-		if s.settingsOnly {
+		if s.settingsOnly || s.typesOnly && live.Type() == loaded.Type() {
 			return nil
 		}
 		return problem
@@ -165,7 +173,7 @@ func (s lossSearch) compareFields(live, loaded reflect.Value) (all *valueError) 
 		case f.transient():
 		case f.role == fieldStored && !j.marshals:
 			all = all.and(s.compare(a, b).under(f.key))
-		case s.losesHidden(a, b, 0):
+		case !s.typesOnly && s.losesHidden(a, b, 0):
 			const problem = `is not restored by UnmarshalJSON; restore it there, ` +
 				`or tag it or an enclosing field gesta:"transient" if Decide and Fold work without it`
 			all = all.and(refuse(problem).under(f.key))

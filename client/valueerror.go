@@ -94,6 +94,9 @@ func (e *valueError) field() string { return e.path(true) }
 // pattern returns the path for a log. It has * for indexes and for keys, which may be personal data.
 func (e *valueError) pattern() string { return e.path(false) }
 
+// forLog returns an error that has the pattern instead of the path, and no cause.
+func (e *valueError) forLog() error { return fmt.Errorf("%s: %s", e.pattern(), e.problem) }
+
 func (e *valueError) path(elements bool) string {
 	var names []string
 	for _, name := range slices.Backward(e.reversed[max(0, len(e.reversed)-maxPathNames):]) {
