@@ -140,7 +140,7 @@ func (fr *foldRunner) lookUp(r *bufferRead) {
 			}
 			e.usage.noteRead(wanted.Revision, r.query.EveryEvent)
 		}
-		if s == nil || !s.replacesFold(k, &r.query) {
+		if s == nil || !s.replacesFold(k, *r.query.Version) {
 			r.states = append(r.states, nil)
 			continue
 		}
@@ -161,9 +161,9 @@ func (e *entity) awaitsOutcome(revision uint64) bool {
 	return false
 }
 
-// replacesFold reports whether a fold for a query by one of the kind's handlers would compute the same state now.
-func (s *decidedState) replacesFold(k *kind, q *statebatch.Query) bool {
-	isVerified := s.isVerified(q.Follows) && s.verifiedFrom <= s.revision && !s.differs
+// replacesFold reports whether a fold by one of the kind's handlers of a version would compute the same state now.
+func (s *decidedState) replacesFold(k *kind, version uint32) bool {
+	isVerified := s.verifiedFrom > 0 && s.verifiedFrom <= s.revision && !s.differs
 	isAttached := slices.Contains(k.bindings, s.binding) && !s.binding.stateless
-	return isVerified && isAttached && s.state.Version == *q.Version && s.migrations == s.binding.conf.currentMigrations()
+	return isVerified && isAttached && s.state.Version == version && s.migrations == s.binding.conf.currentMigrations()
 }

@@ -85,16 +85,10 @@ type sessionCheck struct {
 	binding      *binding
 	migrations   Migrations
 	verifiedFrom uint64 // the first revision for which it is known to have them, or 0
-	unchecked    bool   // verifiedFrom applies only to following readers; see fold.maySkipCheck
 	differs      bool
 	// resumesAt is the revision of the session's last snapshot, once the handler has lost the session. One that is loaded
 	// from that snapshot has the same states. Go handlers up to release 0.5 lose it in the very fold that verifies it.
 	resumesAt uint64
-}
-
-// isVerified reports whether the session is known to have the states that folds compute, from some revision on.
-func (c *sessionCheck) isVerified(acceptUnchecked bool) bool {
-	return c.verifiedFrom > 0 && (acceptUnchecked || !c.unchecked)
 }
 
 // stateOrigin describes how the states of a task were computed.
@@ -261,7 +255,7 @@ func (fr *foldRunner) compareDecided(f *fold, o *Outcome) {
 		e.usage.unhealthy = false
 	}
 	s := fr.decided.get(o.Position, []byte(f.call.Key), o.Revision)
-	if s == nil || s.isVerified(f.isUnchecked()) || !sameVersion(&s.state, o.State) {
+	if s == nil || s.verifiedFrom > 0 || !sameVersion(&s.state, o.State) {
 		return
 	}
 	if f.cacheEntry == nil || f.cacheEntry.migrations != s.migrations {
@@ -269,7 +263,6 @@ func (fr *foldRunner) compareDecided(f *fold, o *Outcome) {
 	}
 	if bytes.Equal(s.state.Data, o.State.Data) || fr.reproduces(s.binding.conf, o.State, &s.state) {
 		s.verifiedFrom = s.revision
-		s.unchecked = f.isUnchecked()
 	} else {
 		s.differs = true
 	}

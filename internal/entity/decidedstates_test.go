@@ -90,7 +90,6 @@ type bufferHarness struct {
 	version      uint32 // that the reader needs
 	size         int    // of the next state
 	losesSession bool   // before each command
-	follows      bool   // see Query.Follows
 }
 
 func newBufferHarness(t *testing.T) *bufferHarness {
@@ -134,7 +133,6 @@ func (s *bufferHarness) write() (requested bool) {
 func (s *bufferHarness) read() bool {
 	newest := statebatch.Event{Key: []byte("a"), Revision: s.end.Offset, Offset: s.end.Offset}
 	q := statebatch.Query{Kind: "k", Shard: 1, Version: &s.version, Events: []statebatch.Event{newest}}
-	q.Follows = s.follows
 	r := &bufferRead{query: q, end: s.end, done: make(chan struct{})}
 	s.core.folds.readBuffer(r)
 	s.settle()
@@ -280,25 +278,6 @@ func TestStateBufferIsBounded(t *testing.T) {
 		b.add(at, &decidedState{&stateOrigin{key: fmt.Sprint(i)}, 1, state}, time.Unix(0, 0))
 		if len(b.states) > fitting || b.get(at, fmt.Append(nil, i), 1) == nil {
 			t.Fatalf("%d states, want at most %d including the newest", len(b.states), fitting)
-		}
-	}
-}
-
-func TestSkippedCheckVerifiesSessionOnlyForFollowingReaders(t *testing.T) {
-	s := newBufferHarness(t)
-	s.events = make([][]byte, 1)
-	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: make([]byte, s.size)}}
-	s.end.Offset = 1
-	s.read()
-	s.write()
-	f := &fold{call: &Call{Request: Request{Key: "a"}}, kind: s.core.entities.kind("k"), cacheEntry: &foldCacheEntry{}}
-	result := &Outcome{Revision: 2, Position: position.Position{Shard: 1, Offset: 2}, State: s.snapshot}
-	for _, f.skipped = range []bool{true, false} {
-		s.core.folds.compareDecided(f, result)
-		for _, s.follows = range []bool{true, false} {
-			if got, want := s.read(), s.follows || !f.skipped; got != want {
-				t.Errorf("skipped %t, follows %t: the state is used: %t, want %t", f.skipped, s.follows, got, want)
-			}
 		}
 	}
 }

@@ -56,7 +56,6 @@ type foldedState struct {
 	position   position.Position
 	state      *event.State
 	fromEvents bool // computed from events alone, without a snapshot
-	unchecked  bool // computed from a snapshot whose check was skipped
 	// chainStart is when the first state in this one's chain was computed. A read that continues from a cached state
 	// inherits the time, so that statelessScanWindow limits the age of the whole chain.
 	chainStart time.Time
@@ -122,8 +121,6 @@ func (f *fold) cachedBase(now time.Time) foldedState {
 	last, b := f.cacheEntry.last, f.cacheEntry.binding
 	switch {
 	case last.state == nil, last.revision > f.revision, f.skipCached, f.call.FromEvents, f.fromEvents && !last.fromEvents:
-		return foldedState{}
-	case last.unchecked && !f.maySkipCheck(b):
 		return foldedState{}
 	case b.conf.IncompleteState && last.revision != f.revision:
 		return foldedState{}
@@ -191,9 +188,5 @@ func (fr *foldRunner) cacheResult(f *fold, o *Outcome) {
 		since = f.cachedStart.chainStart
 	}
 	f.cacheEntry.last = foldedState{revision: o.Revision, position: o.Position, state: o.State, fromEvents: f.fromEvents, chainStart: since}
-	f.cacheEntry.last.unchecked = f.isUnchecked()
 	fr.cache.updateSize(f.cacheEntry)
 }
-
-// isUnchecked reports whether a read's result depends on a snapshot whose check was skipped.
-func (f *fold) isUnchecked() bool { return f.skipped || f.cachedStart.unchecked }

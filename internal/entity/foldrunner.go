@@ -29,9 +29,6 @@ type fold struct {
 	early bool                        // it checks the early snapshot; see KindConfig.earlyLimit
 	done  func(o *Outcome, err error) // receives the result; nil for a read
 
-	optional bool // the check may be skipped; see maySkipCheck
-	skipped  bool // the check, or that of a read's base snapshot, was skipped
-
 	// Fields of an audit (auditrun.go), which also sets done.
 	audited *binding     // the only handler that may run it
 	maxBase uint64       // the highest revision of a snapshot that it may start from
@@ -203,12 +200,6 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	if f.revision == currentRevision {
 		l.release()
 		fr.foundHead(f, l)
-		return true
-	}
-	if f.optional && f.isLongCheck(l) {
-		l.release()
-		f.skipped = true
-		fr.end(f, nil, nil)
 		return true
 	}
 	restart := !fr.applyCache(f, l)

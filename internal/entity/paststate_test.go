@@ -396,25 +396,12 @@ func TestMarkedStateOnlyAnswersItsRead(t *testing.T) {
 }
 
 // A long stream's first snapshot of a state version can only be recomputed from the first event.
-func TestOnlyFollowingReadsSkipALongCheck(t *testing.T) {
+func TestFollowingReadChecksTheFirstSnapshotOfALongStream(t *testing.T) {
 	m := newPastModel(t, 10, false)
-	m.write(maxOptionalCheckEvents)
+	m.write(6000)
 	m.version++
 	m.write(4)
 	m.started, m.follows = true, true
-	m.reattach()
-	m.expect(m.head)
-	if m.folded != 3 {
-		t.Errorf("folded %d events, want the 3 after the snapshot", m.folded)
-	}
-
 	m.changeFold(false)
-	m.read(m.head - 2)
-	m.read(m.head - 1)
-	m.follows = false
-	m.expect(m.head) // a query must not continue from those results
-
-	m.started, m.follows = false, true
-	m.reattach()
 	m.expect(m.head)
 }

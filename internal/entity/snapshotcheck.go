@@ -16,25 +16,6 @@ import (
 //   - the early snapshot, from the first event, which detects a change made before the base was written. The base
 //     passes in that case although it is wrong, because commands built it on the snapshots of the old fold.
 
-// maxOptionalCheckEvents is the number of events above which an optional check is skipped.
-const maxOptionalCheckEvents = 5000
-
-// maySkipCheck reports whether a read on handler b may start from a snapshot that takes long to recompute, such as a
-// long stream's first snapshot of a state version. A reader that follows the commands would wait for the whole stream
-// after each restart, although it accepts the same snapshot unchecked as the state after that snapshot's event.
-func (f *fold) maySkipCheck(b *binding) bool {
-	return f.call.Follows && b.conf.Started && !b.conf.CheckReplay
-}
-
-// isLongCheck reports whether the first load of a check has found no snapshot near the one to recompute.
-func (f *fold) isLongCheck(l *LoadRequest) bool {
-	if l.Err != nil || l.taskID != 0 {
-		return false
-	}
-	events := uint64(len(l.Result.Events)) + f.revision - l.Result.Revision
-	return events > max(maxOptionalCheckEvents, l.binding.conf.earlyLimit())
-}
-
 // earlyLimit returns the highest revision of the early snapshot: the newest snapshot within the first two snapshot
 // intervals of a stream. Recomputing that snapshot from the first event cheaply detects that the handler's fold logic
 // has changed.
@@ -82,14 +63,11 @@ func (fr *foldRunner) verify(f *fold, got *event.LoadResult) {
 	run := func(check *fold, done func(same bool, err error)) {
 		check.unreadable = f.unreadable // or it could be redirected to a build that the read has ruled out
 		fr.recompute(f.call, check, func(same bool, err error) {
-			cacheable = cacheable && check.binding == entry.binding && !check.skipped
-			f.skipped = f.skipped || check.skipped
+			cacheable = cacheable && check.binding == entry.binding
 			done(same, err)
 		})
 	}
-	baseCheck := &fold{kind: f.kind, revision: base, want: got.Snapshot, fromEvents: !strict && base <= limit}
-	baseCheck.optional = !strict && f.maySkipCheck(entry.binding)
-	run(baseCheck, func(same bool, err error) {
+	run(&fold{kind: f.kind, revision: base, want: got.Snapshot, fromEvents: !strict && base <= limit}, func(same bool, err error) {
 		if err != nil || !same || strict || base <= limit || entry.earlyChecked || f.finished {
 			finish(same, err)
 			return
