@@ -28,7 +28,7 @@ public final class AsyncGestaClient {
 
     /** Writes events atomically, and completes when they are durable. */
     public CompletableFuture<AppendResult> append(Append append) {
-        return start(Calls.append(append, client.startedBuild().isPresent(), client.traceparent()));
+        return start(Calls.append(append, isStarted(), client.traceparent()));
     }
 
     /** Returns the latest revision of a stream. */
@@ -58,7 +58,7 @@ public final class AsyncGestaClient {
 
     /** Sends a command with options, and completes when its outcome is durable. */
     public <S> CompletableFuture<Outcome<S>> execute(EntityCommand<S> command) {
-        return start(client.entities.execute(command, client.traceparent()));
+        return start(client.entities.execute(command, isStarted(), client.traceparent()));
     }
 
     /** Executes up to 32 commands for entities on one shard, and stores all their results or none. */
@@ -68,7 +68,7 @@ public final class AsyncGestaClient {
 
     /** Executes a transaction with an idempotency key. A duplicate returns the first result. */
     public CompletableFuture<TransactionResult> transact(String id, List<? extends EntityCommand<?>> commands) {
-        return start(client.entities.transact(id, List.copyOf(commands), client.traceparent()));
+        return start(client.entities.transact(id, List.copyOf(commands), isStarted(), client.traceparent()));
     }
 
     /** Returns an entity's state, or fails with {@link ErrorCode#NOT_FOUND} or {@link ErrorCode#GONE}. */
@@ -148,5 +148,9 @@ public final class AsyncGestaClient {
 
     private <T> CompletableFuture<T> start(Call<T> call) {
         return client.invocation(call).start(executor);
+    }
+
+    private boolean isStarted() {
+        return client.startedBuild().isPresent();
     }
 }

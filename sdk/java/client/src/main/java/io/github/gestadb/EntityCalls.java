@@ -43,9 +43,10 @@ final class EntityCalls {
         this.workers = workers;
     }
 
-    <S> Call<Outcome<S>> execute(EntityCommand<S> command, String traceparent) {
+    <S> Call<Outcome<S>> execute(EntityCommand<S> command, boolean started, String traceparent) {
         var request = command.proto.toBuilder()
                 .setId(command.id().orElseGet(Calls::newId))
+                .setPayload(command.payload(started))
                 .setStrict(isStrict(command));
         if (!traceparent.isEmpty()) {
             request.putAllMetadata(traced(command.metadata(), traceparent));
@@ -69,7 +70,7 @@ final class EntityCalls {
                 .withFallback(this::forOlderNode);
     }
 
-    Call<TransactionResult> transact(String id, List<EntityCommand<?>> commands, String traceparent) {
+    Call<TransactionResult> transact(String id, List<EntityCommand<?>> commands, boolean started, String traceparent) {
         var request = TransactRequest.newBuilder()
                 .setId(Wire.id(id))
                 .setAsJson(commands.stream().allMatch(command -> command.proto.getAsJson()));
@@ -81,7 +82,7 @@ final class EntityCalls {
                     .setKind(command.kind())
                     .setKey(command.key())
                     .setCommand(command.name())
-                    .setPayload(command.proto.getPayload())
+                    .setPayload(command.payload(started))
                     .putAllMetadata(traced(command.metadata(), traceparent))
                     .setStrict(isStrict(command));
             command.expectedRevision().ifPresent(added::setExpectedRevision);

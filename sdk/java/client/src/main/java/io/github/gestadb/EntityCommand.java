@@ -4,9 +4,11 @@ import com.google.errorprone.annotations.CheckReturnValue;
 import com.google.protobuf.Message;
 import io.github.gestadb.internal.data.Codec;
 import io.github.gestadb.internal.data.Types;
+import io.github.gestadb.internal.data.Undeclared;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.entity.Definition;
 import io.github.gestadb.v1.ExecuteRequest;
+import io.github.gestadb.v1.Payload;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -18,9 +20,21 @@ public final class EntityCommand<S> {
     final ExecuteRequest proto;
     final StateDecoder<S> states;
 
-    private EntityCommand(ExecuteRequest.Builder request, StateDecoder<S> states) {
+    /** The data that a started client sends. */
+    private final Payload sorted;
+
+    private EntityCommand(ExecuteRequest.Builder request, StateDecoder<S> states, Payload sorted) {
         this.proto = request.build();
         this.states = states;
+        this.sorted = sorted;
+    }
+
+    private EntityCommand<S> with(ExecuteRequest.Builder request) {
+        return new EntityCommand<>(request, states, sorted);
+    }
+
+    Payload payload(boolean started) {
+        return started ? sorted : proto.getPayload();
     }
 
     /** Returns a command for a kind whose definition the caller lacks, with any data that {@link Data#of} accepts. */
@@ -38,30 +52,29 @@ public final class EntityCommand<S> {
                 .setKind(Wire.text("kind", kind))
                 .setKey(Wire.text("key", key))
                 .setCommand(Wire.text("name", name))
-                .setPayload(Codec.encodeAny(data))
                 .setAsJson(states.asJson() && !(data instanceof Message));
-        return new EntityCommand<>(request, states);
+        Undeclared encoded = Codec.encodeUndeclared(data);
+        return new EntityCommand<>(request.setPayload(encoded.payload(false)), states, encoded.sorted());
     }
 
     /** Sets the idempotency key. A duplicate returns the first outcome. */
     public EntityCommand<S> withId(String id) {
-        return new EntityCommand<>(proto.toBuilder().setId(Wire.id(id)), states);
+        return with(proto.toBuilder().setId(Wire.id(id)));
     }
 
     /** Requires this revision, or 0 for a new entity. */
     public EntityCommand<S> expectingRevision(long revision) {
-        return new EntityCommand<>(proto.toBuilder().setExpectedRevision(Wire.unsigned("revision", revision)), states);
+        return with(proto.toBuilder().setExpectedRevision(Wire.unsigned("revision", revision)));
     }
 
     /** Adds a metadata entry, which the decider receives and the events store. */
     public EntityCommand<S> withMetadata(String name, String value) {
-        return new EntityCommand<>(
-                proto.toBuilder().putMetadata(Wire.text("metadata", name), Wire.text(name, value)), states);
+        return with(proto.toBuilder().putMetadata(Wire.text("metadata", name), Wire.text(name, value)));
     }
 
     /** Includes the resulting state in the outcome. */
     public EntityCommand<S> returningState() {
-        return new EntityCommand<>(proto.toBuilder().setReturnState(true), states);
+        return with(proto.toBuilder().setReturnState(true));
     }
 
     /** Returns the entity's kind. */

@@ -44,38 +44,43 @@ public abstract class Codec<T> {
 
     /** Encodes a value that has no declared type, and lets the client choose the form. */
     public static Undeclared encodeUndeclared(Object value) {
-        Payload plain = encodePlain(value);
-        return isContainer(value) ? VariantTags.add(value, plain) : new Undeclared(plain);
+        Undeclared untagged = encodeUntagged(value);
+        return isContainer(value) ? VariantTags.add(value, untagged) : untagged;
     }
 
     private static boolean isContainer(Object value) {
         return value instanceof Map || value instanceof Collection || value instanceof Optional;
     }
 
-    private static Payload encodePlain(Object value) {
+    private static Undeclared encodeUntagged(Object value) {
         if (value instanceof Data data) {
-            return Wire.payload(data);
+            return new Undeclared(Wire.payload(data));
         }
         if (value instanceof byte[] bytes) {
-            return Wire.payload(Data.raw("application/octet-stream", bytes));
+            return new Undeclared(Wire.payload(Data.raw("application/octet-stream", bytes)));
         }
         if (isContainer(value)) {
             return JsonCodec.encodeContainer(value);
         }
-        return Codec.<Object>of(Types.of(value)).encode("data", value).payload();
+        return Codec.<Object>of(Types.of(value)).encodeForAllClients(value);
     }
 
     /** Encodes a reply. Unlike an event, it has no name, so a variant of a sealed interface stores its own. */
     public static Payload encodeReply(Object reply, boolean started) {
         for (Class<?> parent : reply.getClass().getInterfaces()) {
             if (Types.isSealed(parent) && !(reply instanceof Enum)) {
-                return Codec.<Object>of(parent).encode("data", reply).payload();
+                return Codec.<Object>of(parent).encodeForAllClients(reply).payload(started);
             }
         }
-        return VariantTags.add(reply, encodePlain(reply)).payload(started);
+        return VariantTags.add(reply, encodeUntagged(reply)).payload(started);
     }
 
-    /** Returns the codec for the states of a started handler, which sorts more sets than release 0.5 does. */
+    /** Encodes a value before its client is known. */
+    Undeclared encodeForAllClients(T value) {
+        return new Undeclared(encode("data", value).payload());
+    }
+
+    /** Returns the codec of a started client, which sorts more hash tables than release 0.5 does. */
     public Codec<T> started() {
         return this;
     }

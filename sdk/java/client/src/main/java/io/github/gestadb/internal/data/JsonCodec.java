@@ -10,6 +10,7 @@ import io.github.gestadb.v1.Payload;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +52,15 @@ final class JsonCodec extends Codec<Object> {
         return encode(writer, root, value, null);
     }
 
+    @Override
+    Undeclared encodeForAllClients(Object value) {
+        var unsorted = new AtomicBoolean();
+        Payload plain = encode(writer.withAttribute(StableOrder.UNSORTED, unsorted), "data", value, null)
+                .payload();
+        return new Undeclared(
+                plain, unsorted.get() ? started().encode("data", value).payload() : plain);
+    }
+
     private Encoded<Object> encode(ObjectWriter output, String root, Object value, @Nullable Supplier<?> initialState) {
         try {
             byte[] json = output.writeValueAsBytes(value);
@@ -74,15 +84,24 @@ final class JsonCodec extends Codec<Object> {
     }
 
     /** Encodes a container whose type arguments are unknown. Each element must survive as its own class. */
-    static Payload encodeContainer(Object container) {
+    static Undeclared encodeContainer(Object container) {
         try {
-            byte[] json = Json.mapper().writeValueAsBytes(container); // refuses a cycle
+            var unsorted = new AtomicBoolean();
+            var output = Json.mapper().writer().withAttribute(StableOrder.UNSORTED, unsorted);
+            byte[] json = output.writeValueAsBytes(container); // refuses a cycle
             verifyElements("data", container);
             Json.mapper().readTree(json); // refuses keys that collide
-            return payload(json);
+            Payload plain = payload(json);
+            return new Undeclared(plain, unsorted.get() ? writeSorted(container) : plain);
         } catch (JacksonException e) {
             throw Json.invalid("data", e);
         }
+    }
+
+    /** Encodes a value as a started client does, without verifying it. */
+    static Payload writeSorted(@Nullable Object value) {
+        return payload(
+                Json.mapper().writer().withAttribute(StableOrder.STARTED, true).writeValueAsBytes(value));
     }
 
     private static void verifyElements(String path, @Nullable Object value) {

@@ -11,6 +11,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,8 +34,11 @@ import tools.jackson.databind.type.MapType;
  * repeated request, and a recomputed snapshot, by its bytes.
  */
 final class StableOrder extends ValueSerializerModifier {
-    /** The attribute of a reader or writer that is true for the states of a started handler. */
+    /** The attribute of a reader or writer that is true for a started client. */
     static final Object STARTED = new Object();
+
+    /** The attribute of another writer, whose AtomicBoolean is set if a started one may choose a different order. */
+    static final Object UNSORTED = new Object();
 
     private static final long serialVersionUID = 1;
     private static final int MAX_DEPTH = 6;
@@ -62,21 +67,39 @@ final class StableOrder extends ValueSerializerModifier {
     /** Jackson selects a serializer by the declared type, such as Map, if the elements are polymorphic. */
     private static ValueSerializer<?> sorting(JavaType type, ValueSerializer<?> standard) {
         Class<?> raw = type.getRawClass();
-        boolean isView = Set.class.isAssignableFrom(raw) && Types.isBuiltIn(raw) && raw.getEnclosingClass() != null;
+        boolean hasKeys = Set.class.isAssignableFrom(raw) || Map.class.isAssignableFrom(raw);
+        boolean isView = hasKeys && Types.isBuiltIn(raw) && raw.getEnclosingClass() != null;
+        boolean mayBeHashed = isView || raw == ConcurrentHashMap.class;
         boolean mayBeRandomized = RANDOMIZED.stream().anyMatch(type::isTypeOrSuperTypeOf);
-        return mayBeRandomized || (isView && Json.isStandard(standard)) ? new Sorting(type, standard) : standard;
+        return mayBeRandomized || (mayBeHashed && Json.isStandard(standard)) ? new Sorting(type, standard) : standard;
     }
 
-    static Object ordered(Object container) {
-        if (!RANDOMIZED.contains(container.getClass())) {
+    /** Returns a collection or a map, or a copy of it, in the order in which it is written. */
+    static Object ordered(Object container, boolean started) {
+        boolean varies = started && variesWithoutStart(container);
+        if (!varies && !RANDOMIZED.contains(container.getClass())) {
             return container;
         }
+        Collection<?> keys = Containers.keys(container);
+        List<?> order = varies ? sortBy(keys, StableOrder::stableText) : sort(keys);
         if (container instanceof Map<?, ?> map) {
             Map<Object, Object> sorted = new LinkedHashMap<>();
-            sort(map.keySet()).forEach(key -> sorted.put(key, map.get(key)));
+            order.forEach(key -> sorted.put(key, map.get(key)));
             return sorted;
         }
-        return sort((Collection<?>) container);
+        return order;
+    }
+
+    /** Reports whether release 0.5 may write a collection or a map in another order in each JVM. */
+    private static boolean variesWithoutStart(Object container) {
+        if (!Types.isBuiltIn(container.getClass())
+                || !(Containers.keys(container) instanceof Set<?> keys)
+                || keys.size() < 2) {
+            return false;
+        }
+        return RANDOMIZED.contains(container.getClass())
+                ? keys.stream().anyMatch(key -> textMayVary(key, 0))
+                : Containers.hasHashOrder(keys);
     }
 
     /** Returns the elements of a collection in the order in which they are written. */
@@ -188,12 +211,11 @@ final class StableOrder extends ValueSerializerModifier {
 
         @Override
         public void serialize(Object value, JsonGenerator output, SerializationContext context) {
-            boolean started = Boolean.TRUE.equals(context.getAttribute(STARTED));
-            if (started && value instanceof Set<?> set && set.size() > 1 && Containers.hasHashOrder(set)) {
-                standard.serialize(sortBy(set, StableOrder::stableText), output, context);
-            } else {
-                standard.serialize(ordered(value), output, context);
+            if (context.getAttribute(UNSORTED) instanceof AtomicBoolean unsorted && variesWithoutStart(value)) {
+                unsorted.set(true);
             }
+            boolean started = Boolean.TRUE.equals(context.getAttribute(STARTED));
+            standard.serialize(ordered(value, started), output, context);
         }
 
         @Override

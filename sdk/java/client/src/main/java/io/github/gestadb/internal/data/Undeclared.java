@@ -4,16 +4,22 @@ import io.github.gestadb.v1.Payload;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An encoded value that has no declared type. Only a started client adds the names of its variants, because the readers,
- * schemas and repeated requests of other programs may depend on the bytes that release 0.5 wrote.
+ * An encoded value that has no declared type. Only a started client sorts all of its hash tables and adds the names of
+ * its variants, because the readers, schemas and repeated requests of other programs may depend on the bytes that
+ * release 0.5 wrote.
  *
  * @param plain the encoding of release 0.5
- * @param tagged the encoding with the names of the variants
+ * @param sorted the encoding that is the same in every JVM
+ * @param tagged the sorted encoding with the names of the variants
  * @param variant a class whose name only {@code tagged} has, if there is one
  */
-public record Undeclared(Payload plain, Payload tagged, @Nullable Class<?> variant) {
+public record Undeclared(Payload plain, Payload sorted, Payload tagged, @Nullable Class<?> variant) {
     Undeclared(Payload payload) {
-        this(payload, payload, null);
+        this(payload, payload);
+    }
+
+    Undeclared(Payload plain, Payload sorted) {
+        this(plain, sorted, sorted, null);
     }
 
     /** Returns the encoding to send, and warns if it omits a name. */

@@ -25,15 +25,17 @@ final class VariantTags {
 
     private VariantTags() {}
 
-    /** Returns both encodings of a value, given the verified one of release 0.5. */
-    static Undeclared add(Object value, Payload plain) {
+    /** Adds the tagged encoding of a value to its verified ones. */
+    static Undeclared add(Object value, Undeclared untagged) {
         var tags = new VariantTags();
         Object replaced = tags.replace(value);
         if (tags.variant == null) {
-            return new Undeclared(plain);
+            return untagged;
         }
-        Payload tagged = JsonCodec.payload(Json.mapper().writeValueAsBytes(replaced));
-        return tagged.equals(plain) ? new Undeclared(plain) : new Undeclared(plain, tagged, tags.variant);
+        Payload tagged = JsonCodec.writeSorted(replaced);
+        return tagged.equals(untagged.sorted())
+                ? untagged
+                : new Undeclared(untagged.plain(), untagged.sorted(), tagged, tags.variant);
     }
 
     static void warnOfOmission(Class<?> variant) {
@@ -61,12 +63,12 @@ final class VariantTags {
         }
         if (value instanceof Map && IS_CONTAINER.apply(value.getClass())) {
             Map<Object, @Nullable Object> members = new LinkedHashMap<>();
-            ((Map<?, ?>) StableOrder.ordered(value)).forEach((key, member) -> members.put(key, replace(member)));
+            ((Map<?, ?>) StableOrder.ordered(value, true)).forEach((key, member) -> members.put(key, replace(member)));
             return members;
         }
         if (value instanceof Collection<?> collection && IS_CONTAINER.apply(value.getClass())) {
             List<@Nullable Object> elements = new ArrayList<>();
-            StableOrder.elements(collection).forEach(element -> elements.add(replace(element)));
+            ((Collection<?>) StableOrder.ordered(collection, true)).forEach(element -> elements.add(replace(element)));
             return elements;
         }
         return BASES.apply(value.getClass()).map(base -> tag(value, base)).orElse(value);
@@ -75,7 +77,8 @@ final class VariantTags {
     /** The reader may expect the variant's own class, so the JSON must stay readable as that class too. */
     private Object tag(Object value, Class<?> base) {
         try {
-            Payload tagged = Codec.<Object>of(base).encode("data", value).payload();
+            Payload tagged =
+                    Codec.<Object>of(base).started().encode("data", value).payload();
             Object copy = Codec.of(value.getClass()).decode(tagged.getContentType(), tagged.getData());
             Comparison.verify("data", value, copy, false);
             variant = value.getClass();
