@@ -73,9 +73,9 @@
 // fields with the same name, a struct with only unexported fields, or a struct that loses fields because it inherits the
 // marshaler of an embedded type, such as time.Time.
 //
-// With [Start], a reply, a command to another kind and [Client.PayloadOf] are also refused if they would lose the type of
-// a variant: a value in a named interface, or a struct in an any. A member of a map[string]any may be a struct. The check
-// skips a type with its own marshaler or unmarshaler, which can store the variant's name.
+// With [Start], a reply, a command to another kind and [Client.PayloadOf] are also refused if they would lose the type
+// of a variant: a value in a named interface, or a struct in an any. A member of a map[string]any may be a struct. The
+// check skips a type with its own marshaler or unmarshaler, which can store the variant's name.
 //
 //   - An interface field can hold nil, booleans, numbers, strings, and slices and maps of them, which are decoded as by
 //     encoding/json. An integer that a float64 would change becomes an int64, a uint64 or a json.Number. For a union, use
