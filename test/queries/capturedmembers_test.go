@@ -160,7 +160,9 @@ func (c *capture) checkBuiltDocuments() {
 		"json_array(json(doc), doc ->> 'a', n, word) ->> 2 = 6":  false,
 		"json_array((select json_group_array(word) from docs))":  false,
 		"(select json_group_array(value) from json_each(doc))":   false,
-		"json(json_array(amount))":                               false,
+		"json_array(amount)":                                     true,
+		"json(json_array(json(amount)))":                         false,
+		"json_array(cast(amount as text))":                       false,
 		"json_array(cast(yes as text)) ->> 0 = '1'":              false,
 	} {
 		if result := c.query("select " + expression + " from docs where n = 6"); differs(result) != want {

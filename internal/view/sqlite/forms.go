@@ -163,6 +163,10 @@ func keepsScale(text string) bool {
 	case int64:
 		return digits == strconv.FormatInt(n, 10)
 	case float64:
+		const printedDigits = 15 // SQLite may round a longer number, or give it an exponent
+		if len(strings.TrimLeft(digits, "-0.")) > printedDigits+len(".") {
+			return false
+		}
 		if n == math.Trunc(n) {
 			return digits == strconv.FormatFloat(n, 'f', 1, 64)
 		}

@@ -57,6 +57,13 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	if typ == Integer {
 		x = r.checkTruncation(x)
 	}
+	switch {
+	case typ == Text && x.computed && r.Typed: // the cast returns its digits
+		r.checkLostScale(x)
+	case typ == Text, typ == Unknown:
+		x = r.checkScale(x)
+	}
+	lostScale := r.castLosesScale(x, &target)
 	x = r.checkCastLimits(x, name, &target)
 	var kind timeKind
 	if isTime {
@@ -97,6 +104,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		}
 		v.sql = call("cast", args...)
 		v.traits = computedDecimal
+		v.lostScale = lostScale
 	case v.typ.isNumber(): // SQLite reads the digits of a computed decimal itself
 	case x.computed && r.Typed:
 		return r.compose(e, v.traits, x.replace(Text, call("digits", x.sql)))

@@ -35,20 +35,3 @@ func (r *rewriter) checkIgnoredOffset(x value, form sqlite.Form) value {
 	const advice = "write substr(x, 1, 19) to ignore the offset, or cast(x as timestamptz) to apply it"
 	return r.conform(x, form, r.warningAbout(x, "has a time with an offset, which is converted to UTC", advice))
 }
-
-// checkScale returns a value that is used as text with the check that it needs, if it is a computed decimal.
-func (r *rewriter) checkScale(v value) value {
-	if !v.captured || !(v.computed || v.decimalInSource) {
-		return v
-	}
-	warning := r.warningAbout(v, "yields a decimal that loses its scale as text", "write printf('%.2f', x) for two places")
-	switch {
-	case v.computed:
-		return r.conform(v, sqlite.ScaleForm, warning)
-	case v.digits != "":
-		v.sql = call("plain", r.conform(v.replace(Decimal, v.digits), sqlite.ScaleForm, warning).sql)
-	case v.typ == Real && v.column == nil: // as in round(avg(n)), whose text ends with .0
-		r.differs(warning)
-	}
-	return v
-}

@@ -55,6 +55,9 @@ func (r *rewriter) embed(v value) {
 	case v.isMember():
 		const misread = sqlite.JSONBoolean | sqlite.JSONNumber | sqlite.JSONContainer
 		r.checkKinds(v, misread, v.warningWith("building JSON from its members", embeddingAdvice))
+	case v.stored && v.captured:
+		const advice = "write json(x) for a number, or cast(x as text) for a string"
+		r.differs(r.warningAbout(v, "is a decimal, which becomes a string in JSON", advice))
 	case v.sourceType != nil && v.sourceType.element != nil && !v.parsed:
 		r.differs(v.warningWith("building JSON from it", "write json(x) to nest it, or cast(x as text) for a string"))
 	}

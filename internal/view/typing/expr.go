@@ -98,7 +98,7 @@ func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value 
 	values := r.exprs(s, list...)
 	for i, v := range values {
 		if op&opString != 0 {
-			v = r.checkScale(v)
+			v = r.checkText(v)
 		}
 		values[i] = r.checked(op, v)
 	}
@@ -197,6 +197,13 @@ func (v value) canBeExact() bool {
 }
 
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
+	v := r.compute(e, operator, x, y)
+	v.lostScale = operatorLosesScale(operator, v, x, y)
+	return v
+}
+
+// compute implements arithmetic, except for the scale.
+func (r *rewriter) compute(e ast.Expr, operator string, x, y value) value {
 	r.use(opArithmetic, x, y)
 	r.checkTimeKinds(x, y)
 	subtractsDates := operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate()

@@ -55,6 +55,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	derived.timeKind = kind
 	derived.isClock = name == "time"
 	isExact := r.needsExactCall(name, args)
+	hasDecimal := slices.ContainsFunc(args, value.mayBeDecimal)
 	exactName := value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}}
 	r.checkModifiers(name, args)
 	r.checkMeaning(e, args)
@@ -82,12 +83,14 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		}
 		t.decimalInSource = returnsDecimal(name, args) || (name == "avg" && r.takesForExact(args[0]))
 		t.keepsFraction = args[0].keepsFraction
+		t.lostScale = r.callLosesScale(e, args)
 	default:
 		t = r.passOn(name, args, t)
 	}
 	readsColumn := r.capturedReferences > earlierReferences
 	returnsFloat := slices.Contains(floatFunctions, name)
 	t.keepsFraction = t.keepsFraction || returnsFloat
+	t.lostScale = t.lostScale || (returnsFloat && hasDecimal) // PostgreSQL returns a decimal
 	isUndecided := t.sourceType == nil || t.sourceType == postgresBigint || t.typ == Real || returnsFloat || name == "sign"
 	if result := r.resultSourceType(name, t.typ, args); result != nil && readsColumn && isUndecided {
 		t.sourceType = result

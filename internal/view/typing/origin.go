@@ -26,6 +26,8 @@ type origin struct {
 	isClock bool
 	// decimalInSource is set for an ordinary number that would be a decimal in the source database; see fractions.go.
 	decimalInSource bool
+	// lostScale is set for a decimal of the source database whose scale there is unknown; see scale.go.
+	lostScale bool
 	// keepsFraction is set for a number that may be an integer here, but whose quotient has a fraction in the source
 	// database, such as coalesce(weight, 1).
 	keepsFraction bool
@@ -198,8 +200,10 @@ func (r *rewriter) orderedFor(op operation, v value) value {
 func (r *rewriter) choose(values []value) traits {
 	common := r.combine(values)
 	r.checkParameters(common, values)
+	inferred := slices.Clone(values)
 	t := commonTraits(values)
 	t.origin = common
+	t.lostScale = r.choiceLosesScale(t.typ, inferred)
 	return t
 }
 

@@ -197,6 +197,9 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 		if !every(values, func(v value) bool { return v.origin == common }) {
 			common = r.combine(values)
 		}
+		if len(cores) > 1 {
+			common.lostScale = r.choiceLosesScale(commonType(values), values)
+		}
 		if !every(values, func(v value) bool { return v.withoutOrigin() == col.withoutOrigin() }) {
 			col.traits = convert(values, commonType(values))
 			col.affinity = every(values, func(v value) bool { return v.affinity })

@@ -64,8 +64,11 @@ func passesPadding(function string, args []value) bool {
 }
 
 // readsAsText reports whether a text function converts its argument i to text.
-func readsAsText(function string, i int) bool {
-	return i == 0 || !slices.Contains([]string{"printf", "format", "substr", "substring"}, function)
+func readsAsText(function string, args []value, i int) bool {
+	if function == "printf" || function == "format" {
+		return i == 0 || !formatsNumber(args[0], i)
+	}
+	return i == 0 || (function != "substr" && function != "substring")
 }
 
 // useArguments checks the captured values among the arguments of a function, and returns the origin of a result that is
@@ -90,7 +93,10 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 		op = opTrim
 	}
 	for i, v := range args {
-		if listed && op&opString != 0 && readsAsText(function, i) {
+		switch {
+		case listed && op&opString != 0 && readsAsText(function, args, i):
+			v = r.checkText(v)
+		case buildsDocument(function):
 			v = r.checkScale(v)
 		}
 		if !returnsArgument(function, i, len(args)) {
