@@ -94,6 +94,13 @@ type RowMatcher interface {
 	UnmatchedRows(ctx context.Context, events iter.Seq2[[]Event, error]) (int, error)
 }
 
+// KeyMerger is a TxSink whose table can make the keys of different streams equal.
+type KeyMerger interface {
+	// MergedKeys describes why that may have happened with the keys so far, or returns "". It quotes no key, does not
+	// block, and may be called concurrently with the other methods.
+	MergedKeys() string
+}
+
 // OpenedSink holds an opened sink. Exactly one of its fields is set.
 type OpenedSink struct {
 	Sink   Sink

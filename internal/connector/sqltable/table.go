@@ -64,6 +64,9 @@ type Column struct {
 	Labels []string
 	// Width ranks the types of a column that a sink widens on demand. It is 0 for all other columns.
 	Width int
+	// Conversion describes which accepted keys the column makes equal. Precision is the argument for its method Spelling.
+	Conversion Conversion
+	Precision  int
 	// Detail holds the dialect's rules for values. It is nil if the table lacks the column.
 	Detail any
 }

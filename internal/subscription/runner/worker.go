@@ -95,6 +95,7 @@ type worker struct {
 	counted                          reportedCounts // counts already added to the subscription's totals
 	account                          memoryAccount
 	postponed                        []subscription.PostponedChange // as of the last checkPostponed
+	loggedMergedKeys                 string                         // as of the last logMergedKeys
 
 	erasures erasureCheck
 
@@ -198,6 +199,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	w.awaitsRebuild.Store(w.core.AwaitsRebuild())
 	w.count()
 	w.checkPostponed()
+	w.logMergedKeys()
 	w.rememberReached()
 	for {
 		w.account.count(w.core.Buffered())

@@ -129,7 +129,7 @@ func parseColumns(t *sqltable.Table, rows [][]string) {
 			Name: row[0], Quoted: Quote(row[0]), Type: row[1], Comment: row[7], Detail: typ,
 			NotNull: typ.notNull, Required: typ.notNull && row[4] == "1" && !autoIncrement, Generated: row[5] != "",
 			Document: typ.kind == tabledef.JSON, Number: typ.IsInteger() || typ.kind == tabledef.Decimal,
-			AutoIncrement: autoIncrement,
+			AutoIncrement: autoIncrement, Conversion: typ.conversion(), Precision: typ.Size(0),
 		})
 	}
 }

@@ -48,5 +48,25 @@ func StoreDocuments(c *sqltable.Column, textual bool) {
 	TypeOf(c).textual = textual
 }
 
+// conversion returns the Conversion of a column. It omits collations, because a sink rejects the keys that they make
+// equal.
+func (t *Type) conversion() sqltable.Conversion {
+	switch {
+	case t.Name == "char":
+		return sqltable.IgnoreSpaces
+	case t.Name == "uuid":
+		return sqltable.ToUUID
+	case t.kind == tabledef.Decimal:
+		return sqltable.ToDecimal
+	case t.kind == tabledef.Bytes:
+		return sqltable.ToBytes
+	case t.kind == tabledef.Date:
+		return sqltable.ToDate
+	case t.kind == tabledef.Timestamp, t.kind == tabledef.Duration:
+		return sqltable.ToTime
+	}
+	return sqltable.NoConversion
+}
+
 // IsInteger reports whether the column stores whole numbers.
 func (t *Type) IsInteger() bool { return t.kind == tabledef.Int || t.kind == tabledef.Year }

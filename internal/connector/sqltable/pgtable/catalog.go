@@ -101,6 +101,8 @@ func ParseTable(name sqltable.Name, doc []byte) (*sqltable.Table, error) {
 		c.Document = c.Rules.is(document)
 		c.Number = c.Rules.is(integer, decimal)
 		c.Array = c.Rules.Arrays > 0
+		c.Conversion = c.Rules.conversion()
+		c.Precision = c.Rules.precision()
 		c.Detail = c.Rules
 		t.Columns = append(t.Columns, &c.Column)
 	}

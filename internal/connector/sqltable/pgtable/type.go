@@ -2,6 +2,7 @@ package pgtable
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqltable"
 )
@@ -85,6 +86,29 @@ func (t *Type) IsTimestamp() bool { return t.is(instant, zonedInstant) }
 func (t *Type) Folds() bool {
 	canonical := t.is(integer, decimal, uuid) || t.Cast == "text" || t.Cast == "character varying"
 	return t.Nondeterministic || !canonical
+}
+
+// conversion returns the Conversion of a column. An integer column accepts only one spelling of a key.
+func (t *Type) conversion() sqltable.Conversion {
+	switch {
+	case t.Nondeterministic:
+		return sqltable.IgnoreAccents
+	case t.Cast == "citext", strings.HasSuffix(t.Cast, ".citext"):
+		return sqltable.IgnoreCase
+	case t.is(paddedChar):
+		return sqltable.IgnoreSpaces
+	case t.is(decimal, float4, float8, money):
+		return sqltable.ToDecimal
+	case t.is(uuid):
+		return sqltable.ToUUID
+	case t.is(bytea):
+		return sqltable.ToBytes
+	case t.is(date):
+		return sqltable.ToDate
+	case t.is(instant, zonedInstant, clock, zonedClock):
+		return sqltable.ToTime
+	}
+	return sqltable.NoConversion
 }
 
 // Scale returns the number of fractional digits to which a numeric or money column rounds, if it has a limit.

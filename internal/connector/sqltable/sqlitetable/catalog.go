@@ -82,7 +82,29 @@ func Describe(ctx context.Context, query Query, name sqltable.Name) (*sqltable.T
 	for i := range len(key) {
 		t.Key = append(t.Key, key[strconv.Itoa(i+1)])
 	}
+	if err := describeConversions(ctx, query, t); err != nil {
+		return nil, err
+	}
 	return t, describeIndexes(ctx, query, t)
+}
+
+var collationConversions = map[string]sqltable.Conversion{"nocase": sqltable.IgnoreCase, "rtrim": sqltable.IgnoreSpaces}
+
+// describeConversions sets the Conversion of the columns. Only an index shows the collation of a column.
+func describeConversions(ctx context.Context, query Query, t *sqltable.Table) error {
+	parts, err := query(ctx, `select c.name, lower(c.coll) from pragma_index_list(?) i, pragma_index_xinfo(i.name) c
+		where i."unique" and c.key`, t.Name.Table)
+	for _, row := range parts {
+		if c := t.Column(row[0]); c != nil {
+			c.Conversion = max(c.Conversion, collationConversions[row[1]])
+		}
+	}
+	for _, c := range t.Columns {
+		if typ := TypeOf(c); typ.converts && typ.Affinity != Integer {
+			c.Conversion = sqltable.ToDecimal
+		}
+	}
+	return err
 }
 
 // defaultOf converts a DEFAULT clause to an expression. In such a clause, a name stands for a string.

@@ -58,3 +58,20 @@ func TestRebuildInAnotherDatabase(t *testing.T) {
 		db.suite(t).CheckRebuild(table, strings.Replace(orders, "orders", table, 1))
 	})
 }
+
+func TestMergedKeys(t *testing.T) {
+	forEachServer(t, func(t *testing.T, db *database) {
+		types := []sqlsinktest.KeyType{
+			{Type: "decimal(9, 2)", Alike: []string{"1.50", "1.25"}, Other: "1.5"},
+			{Type: "datetime(3)", Alike: sqlsinktest.Times, Other: "2026-01-31 12:00:00.120"},
+			{Type: "date", Alike: []string{"2026-01-31", "2026-02-01"}, Other: "2026-01-31T12:00:00Z"},
+			{Type: "varbinary(9)", Alike: []string{"a", "A"}, Other: `\x61`},
+			{Type: "char(3) collate " + mysqltable.BinaryCollation[db.mariaDB], Alike: []string{"a", "A"}, Other: "a "},
+		}
+		if db.mariaDB {
+			uuid := sqlsinktest.KeyType{Type: "uuid", Alike: sqlsinktest.UpperUUIDs, Other: sqlsinktest.LowerUUIDs[0]}
+			types = append(types, uuid)
+		}
+		db.suite(t).CheckMergedKeys(types...)
+	})
+}

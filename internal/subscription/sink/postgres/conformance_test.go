@@ -84,3 +84,23 @@ func TestStateCopyKeepsReferencedItems(t *testing.T) {
 	db.Expect("select id from items", "a")
 	copier.ExpectKept(t, "split")
 }
+
+func TestMergedKeys(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create extension citext", "create domain ref as uuid",
+		"create collation folded (provider = icu, locale = 'und-u-ks-level1', deterministic = false)")
+	lower, upper := sqlsinktest.LowerUUIDs, sqlsinktest.UpperUUIDs
+	db.CheckMergedKeys([]sqlsinktest.KeyType{
+		{Type: "uuid", Alike: lower, Other: upper[0]},
+		{Type: "ref", Alike: upper, Other: strings.ReplaceAll(upper[0], "-", "")},
+		{Type: "numeric", Alike: []string{"1.50", "1.25"}, Other: "1.5"},
+		{Type: "float8", Alike: []string{"1", "1.25"}, Other: "1.0"},
+		{Type: "timestamptz", Alike: sqlsinktest.Times, Other: "2026-01-31T13:00:00.120+01:00"},
+		{Type: "timestamp(0)", Alike: []string{"2026-01-31T12:00:00"}, Other: "2026-01-31T12:00:00.1"},
+		{Type: "date", Alike: []string{"2026-01-31", "2026-02-01"}, Other: "2026-1-31"},
+		{Type: "bytea", Alike: []string{"a", "A"}, Other: `\x61`},
+		{Type: "char(3)", Alike: []string{"a  ", "abc"}, Other: "a"},
+		{Type: "citext", Alike: []string{"ann", "josé"}, Other: "Ann"},
+		{Type: "text collate folded", Alike: []string{"jose", "ann"}, Other: "josé"},
+	}...)
+}

@@ -65,3 +65,11 @@ func TestStateCopySurvivesARollbackByATrigger(t *testing.T) {
 	db.Expect("select a, b from t", "1 | 2")
 	copier.ExpectKept(t, "a")
 }
+
+func TestMergedKeys(t *testing.T) {
+	suiteDatabase(t).CheckMergedKeys([]sqlsinktest.KeyType{
+		{Type: "text collate nocase", Alike: []string{"a", "b"}, Other: "A"},
+		{Type: "text collate rtrim", Alike: []string{"a", "Ab"}, Other: "a "},
+		{Type: "real", Alike: []string{"1.5", "2"}, Other: "1.50"},
+	}...)
+}

@@ -47,7 +47,7 @@ func (b *Batch) findOrigins(p *Plan, events []subscription.Event) {
 			continue
 		}
 		if seen = append(seen, t); b.origins == nil {
-			b.origins, b.events = map[string][]Origin{}, events
+			b.origins = map[string][]Origin{}
 		}
 		for _, c := range slices.Concat(p.Keys, p.Columns) {
 			if at := t.Index(c.copies); at >= 0 {

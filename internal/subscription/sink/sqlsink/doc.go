@@ -27,6 +27,7 @@
 //   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
 //   - With split, a list replaces the rows of its parent; see split.go.
 //   - Deleting a stream deletes its rows, provided that each row has columns that identify the stream.
+//   - If a column can make the keys of two delivered streams equal, Sink.MergedKeys reports it; see spellings.go.
 //   - A value that its column would change is rejected; see package sqltable. Times are converted to UTC and
 //     truncated to the column's precision.
 //   - An event that cannot be mapped is rejected as a whole, with FaultEvent and the name of the column.

@@ -101,7 +101,10 @@ func (s *Sink[S]) switchOver(ctx context.Context, c S, p progress) (done bool, e
 			return false, err
 		}
 	}
-	var all []string
+	all, err := s.adoptSpellings(ctx, c, p.Live, p.Rebuilt)
+	if err != nil {
+		return false, err
+	}
 	var id TableID
 	t, label := s.cursors, s.label(s.plan.Live)
 	if !s.plan.Custom() {

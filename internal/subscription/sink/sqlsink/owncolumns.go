@@ -38,15 +38,24 @@ func (s *Sink[S]) recordColumns(lane subscription.Lane, names []string) string {
 }
 
 func (s *Sink[S]) whereRecordedColumns(sub string) string {
-	prefix := sub + recordedColumn
+	return s.whereAuxiliary(sub + recordedColumn)
+}
+
+// whereAuxiliary returns the clause that selects the auxiliary rows whose names have a prefix.
+func (s *Sink[S]) whereAuxiliary(prefix string) string {
 	return fmt.Sprintf(" where shard = 0 and substr(subscription, 1, %d) = %s", utf8.RuneCountInString(prefix), s.syntax.Text(prefix))
 }
 
 // recordedColumns returns the names that the lanes of a subscription have recorded.
-func (s *Sink[S]) recordedColumns(ctx context.Context, c S, sub string) (names []string, err error) {
-	rows, err := c.Select(ctx, "select distinct subscription from "+s.cursors.cursors+s.whereRecordedColumns(sub))
+func (s *Sink[S]) recordedColumns(ctx context.Context, c S, sub string) ([]string, error) {
+	return s.auxiliaryNames(ctx, c, sub+recordedColumn)
+}
+
+// auxiliaryNames returns what follows a prefix in the names of auxiliary rows.
+func (s *Sink[S]) auxiliaryNames(ctx context.Context, c S, prefix string) (names []string, err error) {
+	rows, err := c.Select(ctx, "select distinct subscription from "+s.cursors.cursors+s.whereAuxiliary(prefix))
 	for _, row := range rows {
-		names = append(names, strings.TrimPrefix(row[0], sub+recordedColumn))
+		names = append(names, strings.TrimPrefix(row[0], prefix))
 	}
 	return names, err
 }

@@ -184,6 +184,7 @@ func (s *Sink[S]) retire(rebuild, label string) []string {
 	return []string{
 		s.cursors.update(nil, s.syntax.Text(label), TableID{}) + ", paused = true where subscription = " + s.syntax.Text(rebuild),
 		"delete from " + s.cursors.cursors + s.whereRecordedColumns(rebuild),
+		"delete from " + s.cursors.cursors + s.whereAuxiliary(rebuild+recordedSpelling),
 	}
 }
 

@@ -28,6 +28,8 @@ type Sink[S Session] struct {
 	shadow *shadowTables // nil unless the sink belongs to a rebuild
 	// denied is set once the database has refused to add columns. A column is then not needed until it has a value.
 	denied atomic.Bool
+	// spellings is nil unless the table converts the keys of streams.
+	spellings atomic.Pointer[knownSpellings]
 }
 
 var _ subscription.Rebuilder = (*Sink[Session])(nil)
@@ -135,8 +137,11 @@ func (s *Sink[S]) load(ctx context.Context, c S, lane subscription.Lane, r *Chec
 	}
 	switch {
 	case !s.plan.Custom():
-		_, err := s.ensure(ctx, c, &Batch{})
-		return err
+		t, err := s.ensure(ctx, c, &Batch{})
+		if err != nil {
+			return err
+		}
+		return s.readSpellings(ctx, c, lane, t)
 	case s.shadow != nil && len(r.Cursor) == 0:
 		return s.createShadows(ctx, c)
 	}
@@ -167,6 +172,9 @@ func (s *Sink[S]) Commit(ctx context.Context, lane subscription.Lane, known subs
 			err := attemptWork(c, w)
 			if err == nil && w.mapped != nil {
 				w.mapped.ReportKept()
+			}
+			if err == nil && w.readsSpellings && s.readSpellings(ctx, c, lane, w.Table) != nil {
+				s.spellings.Store(nil) // the batch is committed, so the next one reads them instead
 			}
 			if mode == resetNone || !w.hasResets || !s.isRejection(err) {
 				return err

@@ -80,7 +80,7 @@ var errNoVersion = errors.New("the row version must be a number or a time")
 
 // Touches maps events to their effects on rows. An error is a *subscription.Failure.
 func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Batch, error) {
-	b := &Batch{Columns: p.ColumnNames(), clearing: newClearing(p, events)}
+	b := &Batch{Columns: p.ColumnNames(), events: events, clearing: newClearing(p, events)}
 	b.findOrigins(p, events)
 	fill := p.touchEach
 	if p.split != nil {

@@ -25,6 +25,8 @@ type Work struct {
 	resets resetMode
 	// hasResets is set if the next mode would write something else.
 	hasResets bool
+	// readsSpellings is set if the recorded spellings must be read after the commit.
+	readsSpellings bool
 }
 
 func (s *Sink[S]) mapEvents(w *Work, events []subscription.Event) (err error) {
@@ -72,6 +74,9 @@ func (s *Sink[S]) write(ctx context.Context, c S, w *Work) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := s.recordSpellings(ctx, c, w); err != nil {
+		return err
 	}
 	if len(w.Batch.clearing.copies) > 0 {
 		to = s.newResetWriter(c, w, r, to, recorded)

@@ -13,6 +13,7 @@ import (
 // Sink is the exported API that all SQL sinks have.
 type Sink interface {
 	subscription.Rebuilder
+	subscription.KeyMerger
 	Reach(ctx context.Context) error
 	Check(ctx context.Context) (notes []string, err error)
 }
@@ -48,6 +49,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"CapturedRows", testCapturedRows},
 		{"UnmatchedRows", testUnmatchedRows},
 		{"UnmatchedRowsWithTypedKeys", testUnmatchedRowsWithTypedKeys},
+		{"MergedKeys", testMergedKeys},
 		{"SelfReference", testSelfReference},
 		{"JSONNull", testJSONNull},
 		{"RebuildWithJSONNull", testRebuildWithJSONNull},
