@@ -18,11 +18,13 @@ const (
 )
 
 // Computed returns the computed decimal with the given digits.
-func Computed(digits string, isReal bool) string {
+func Computed(digits string, isReal bool) string { return digits + markFor(isReal) }
+
+func markFor(isReal bool) string {
 	if isReal {
-		return digits + realMark
+		return realMark
 	}
-	return digits + integerMark
+	return integerMark
 }
 
 // cutMark returns a decimal without its mark, and reports whether it had one.
@@ -35,25 +37,36 @@ func cutMark(text string) (digits string, computed bool) {
 
 // Plain returns a computed decimal as an int64 or the nearest float64. It returns nil for other text.
 func Plain(text string) any {
-	digits, computed := cutMark(text)
-	if !computed {
-		return nil
-	}
-	if strings.HasSuffix(text, integerMark) {
-		whole, fraction, _ := strings.Cut(digits, ".")
-		if n, err := strconv.ParseInt(whole, 10, 64); err == nil && strings.Trim(fraction, "0") == "" {
-			return n
-		}
-	}
-	if f, err := strconv.ParseFloat(digits, 64); err == nil || math.IsInf(f, 0) {
+	switch n, f, kind := parsePlain(text); kind {
+	case Integer:
+		return n
+	case Real:
 		return f
 	}
 	return nil
 }
 
+// parsePlain implements Plain without an allocation. The kind is Integer, Real or Text.
+func parsePlain(text string) (int64, float64, Kind) {
+	digits, computed := cutMark(text)
+	if !computed {
+		return 0, 0, Text
+	}
+	if strings.HasSuffix(text, integerMark) {
+		whole, fraction, _ := strings.Cut(digits, ".")
+		if n, err := strconv.ParseInt(whole, 10, 64); err == nil && strings.Trim(fraction, "0") == "" {
+			return n, 0, Integer
+		}
+	}
+	if f, err := strconv.ParseFloat(digits, 64); err == nil || math.IsInf(f, 0) {
+		return 0, f, Real
+	}
+	return 0, 0, Text
+}
+
 // The operands have at most maxDecimalDigits on each side of the point, so the operations of these contexts cannot fail.
 var (
-	// unrounded adds, subtracts and multiplies.
+	// unrounded adds and subtracts.
 	unrounded = &apd.BaseContext
 	// wide is for the exact operations that require a precision. Both it and quotient round halves away from zero.
 	wide     = apd.BaseContext.WithPrecision(3 * maxDecimalDigits)
@@ -119,18 +132,28 @@ func appendDigits(n uint64, digits string) uint64 {
 	return n
 }
 
-func (n *number) digits() string {
+func (n *number) digits() string { return string(n.appendDigits(nil)) }
+
+func (n *number) appendDigits(b []byte) []byte {
 	if n.IsZero() {
 		n.Negative = false
 		n.Exponent = min(n.Exponent, 0)
 	}
-	return n.Text('f')
+	return n.Append(b, 'f')
 }
 
 // round rounds or pads n to a number of decimal places, which may be negative.
 func (n *number) round(places int64) {
 	places = min(max(places, -maxDecimalDigits-1), maxDecimalDigits)
 	_, _ = wide.Quantize(&n.Decimal, &n.Decimal, int32(-places))
+}
+
+// multiply is like unrounded.Mul, which spends most of its time on limits that the operands cannot reach.
+func multiply(d, x, y *apd.Decimal) (apd.Condition, error) {
+	d.Coeff.Mul(&x.Coeff, &y.Coeff)
+	d.Negative = x.Negative != y.Negative
+	d.Exponent = x.Exponent + y.Exponent
+	return 0, nil
 }
 
 func truncate(d, x *apd.Decimal) (apd.Condition, error) {
@@ -152,25 +175,32 @@ func (r Result) operand(args arguments, i int) *number {
 	return n
 }
 
+// newNumber returns a zero that the connection owns, for the same reason.
+func (r Result) newNumber(isReal bool) *number {
+	r.c.result = number{isReal: isReal}
+	return &r.c.result
+}
+
 func (r Result) computed(n *number) {
-	digits := n.digits()
+	digits := n.appendDigits(r.c.digits[:0])
 	if len(digits) > maxDecimalDigits {
-		if _, ok := parseDecimal(digits); !ok {
+		if _, ok := parseDecimal(borrow(digits)); !ok {
 			r.failOr(func() { r.approximate(n) }, "a decimal result has more than %d digits before or after the point; "+
 				"round intermediate results, or use cast(x as real)", maxDecimalDigits)
 			return
 		}
 	}
-	r.Text(Computed(digits, n.isReal))
+	r.c.digits = append(digits, markFor(n.isReal)...)
+	r.TextBytes(r.c.digits)
 }
 
 // binaryFunction returns the function for an operator. As in SQLite, division by zero is NULL.
 func binaryFunction(operation func(d, x, y *apd.Decimal) (apd.Condition, error), alwaysReal bool) func(Result, arguments) {
 	return func(r Result, args arguments) {
 		x, y := r.operand(args, 0), r.operand(args, 1)
-		result := number{isReal: alwaysReal || x.isReal || y.isReal}
+		result := r.newNumber(alwaysReal || x.isReal || y.isReal)
 		if _, err := operation(&result.Decimal, &x.Decimal, &y.Decimal); err == nil {
-			r.computed(&result)
+			r.computed(result)
 		}
 	}
 }
@@ -178,9 +208,9 @@ func binaryFunction(operation func(d, x, y *apd.Decimal) (apd.Condition, error),
 func unaryFunction(operation func(d, x *apd.Decimal) (apd.Condition, error)) func(Result, arguments) {
 	return func(r Result, args arguments) {
 		x := r.operand(args, 0)
-		result := number{isReal: x.isReal}
+		result := r.newNumber(x.isReal)
 		_, _ = operation(&result.Decimal, &x.Decimal)
-		r.computed(&result)
+		r.computed(result)
 	}
 }
 
@@ -237,15 +267,15 @@ func toDecimal(r Result, args arguments) {
 // toPlain reverses toDecimal.
 func toPlain(r Result, args arguments) {
 	v := args.at(0)
-	var plain any
-	if v.Kind() == Text {
-		plain = Plain(borrow(v.Bytes()))
+	if v.Kind() != Text {
+		r.value(v)
+		return
 	}
-	switch n := plain.(type) {
-	case int64:
+	switch n, f, kind := parsePlain(borrow(v.Bytes())); kind {
+	case Integer:
 		r.Int(n)
-	case float64:
-		r.float(n)
+	case Real:
+		r.float(f)
 	default:
 		r.value(v)
 	}

@@ -59,6 +59,8 @@ type Conn struct {
 	versionTime func(topic string, from, to time.Time) // see OnVersionTime
 
 	operands   [2]number // see Result.operand
+	result     number    // see Result.newNumber
+	digits     []byte    // see Result.computed
 	nonNumeric bool      // see NonNumeric
 	lenient    bool      // see SetLenient
 	misread    string    // see Misread

@@ -35,7 +35,7 @@ var functions = [...]function{
 
 	{InternalPrefix + "+", 2, binaryFunction(unrounded.Add, false), false},
 	{InternalPrefix + "-", 2, binaryFunction(unrounded.Sub, false), false},
-	{InternalPrefix + "*", 2, binaryFunction(unrounded.Mul, false), false},
+	{InternalPrefix + "*", 2, binaryFunction(multiply, false), false},
 	{InternalPrefix + "/", 2, binaryFunction(divide, false), false},
 	{InternalPrefix + "%", 2, binaryFunction(wide.Rem, false), false},
 	{InternalPrefix + "mod", 2, binaryFunction(wide.Rem, true), false},

@@ -25,7 +25,9 @@ func checkLike(r Result, args arguments) {
 		return
 	}
 	escape, _ := utf8.DecodeRune(args.at(2).Bytes())
-	if len(pattern) > maxCheckedPattern || r.c.like(pattern, text, escape) != r.c.like(basePattern, baseText, escape) {
+	// Ignoring differences can only add matches, and most rows do not match.
+	if len(pattern) > maxCheckedPattern ||
+		(r.c.like(basePattern, baseText, escape) && !r.c.like(pattern, text, escape)) {
 		r.c.failedChecks |= 1 << uint(args.at(3).Int())
 	}
 }
@@ -50,7 +52,19 @@ var commonBaseLetters = sync.OnceValue(func() []rune {
 	return letters
 })
 
+func isASCII(text string) bool {
+	for i := range len(text) {
+		if text[i] >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return true
+}
+
 func baseLetters(text string) string {
+	if isASCII(text) {
+		return text
+	}
 	common := commonBaseLetters()
 	return strings.Map(func(letter rune) rune {
 		if int(letter) < len(common) {

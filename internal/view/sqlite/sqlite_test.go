@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func openMemory(t *testing.T, setup string) *Conn {
+func openMemory(t testing.TB, setup string) *Conn {
 	t.Helper()
 	c, err := Open(":memory:")
 	if err != nil {
@@ -28,7 +28,7 @@ func openMemory(t *testing.T, setup string) *Conn {
 }
 
 // column returns the first column of all rows, separated by spaces.
-func column(t *testing.T, c *Conn, sql string, args ...any) string {
+func column(t testing.TB, c *Conn, sql string, args ...any) string {
 	t.Helper()
 	var values []string
 	err := c.Query(sql, func(s *Stmt) error {
