@@ -56,6 +56,7 @@ func New(o Options) *Server {
 		Admit: srv.checkClusterID, Check: checkFields, CountsAgainstBudget: func(method string) bool {
 			return method == gestav1.Entities_Execute_FullMethodName || method == gestav1.Entities_Transact_FullMethodName
 		},
+		SessionMethods: []string{gestav1.Builds_StartBuild_FullMethodName},
 	})
 	srv.RegisterService(&logService, srv)
 	srv.RegisterService(&lookupsService, srv)

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -91,7 +92,11 @@ func (c Codec) decodeRequest(buffer mem.Buffer, m any) error {
 
 // admitStream counts a streaming call against the connection's limits, or rejects it. The service itself is responsible
 // for limiting the messages of a client-streaming call and their timing.
-func (srv *Server) admitStream(ctx context.Context, fromClient bool) (release func(), err error) {
+func (srv *Server) admitStream(ctx context.Context, info *grpc.StreamServerInfo) (release func(), err error) {
+	fromClient, limit := info.IsClientStream, srv.opts.MaxStreams
+	if fromClient || slices.Contains(srv.opts.SessionMethods, info.FullMethod) {
+		limit += sessionReserve
+	}
 	var client int32
 	if fromClient {
 		client = 1
@@ -103,7 +108,7 @@ func (srv *Server) admitStream(ctx context.Context, fromClient bool) (release fu
 	}
 	release = func() { c.streams.Add(-1); c.clientStreams.Add(-client) }
 	switch all, clients := c.streams.Add(1), c.clientStreams.Add(client); {
-	case all > srv.opts.MaxStreams:
+	case all > limit:
 		err = errs.New(errs.Busy, "connection has reached the limit of %d concurrent gRPC streaming calls; close those that you no longer read, or use another connection", srv.opts.MaxStreams)
 	case fromClient && clients > srv.opts.MaxClientStreams:
 		err = errs.New(errs.Busy, "connection has reached the limit of %d client streams (concurrent gRPC streaming calls); use another connection", srv.opts.MaxClientStreams)

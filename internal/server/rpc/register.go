@@ -67,7 +67,7 @@ func (srv *Server) interceptStream(
 		}
 	}
 	if info.IsClientStream || info.IsServerStream {
-		release, err := srv.admitStream(stream.Context(), info.IsClientStream)
+		release, err := srv.admitStream(stream.Context(), info)
 		if err != nil {
 			return srv.status(err)
 		}

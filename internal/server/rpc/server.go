@@ -59,7 +59,9 @@ type Options struct {
 	ReceiveTimeout time.Duration
 	// MaxStreams limits the streaming calls per connection. It defaults to 2,048. If you raise it, lower Window.
 	MaxStreams int32
-	// MaxClientStreams limits how many of them may be client-streaming. It defaults to 64. If you raise it, lower the
+	// SessionMethods lists the server-streaming methods that may exceed MaxStreams a little, as client-streaming ones may.
+	SessionMethods []string
+	// MaxClientStreams limits how many calls may be client-streaming. It defaults to 64. If you raise it, lower the
 	// next two fields, because each stream can buffer that much.
 	MaxClientStreams int32
 	// Window is how many bytes a client may send on a stream before the server reads them. It defaults to 512 KiB.
@@ -115,7 +117,8 @@ func New(o Options) *Server {
 
 func (srv *Server) options() []grpc.ServerOption {
 	s := Settings{
-		Pool: srv.opts.Pool, MaxRecvSize: srv.MaxRecvSize(), Buffer: ioBuffer, Streams: uint32(srv.opts.MaxStreams) + unaryReserve,
+		Pool: srv.opts.Pool, MaxRecvSize: srv.MaxRecvSize(), Buffer: ioBuffer,
+		Streams:       uint32(srv.opts.MaxStreams) + sessionReserve + unaryReserve,
 		KeepaliveTime: keepaliveTime, KeepaliveTimeout: keepaliveTimeout, MinPingInterval: minPingInterval,
 	}
 	if srv.opts.TLS != nil {

@@ -184,7 +184,7 @@ func TestClientStreamLimit(t *testing.T) {
 	}
 }
 
-// At the limit of streaming calls, further ones are rejected instead of waiting, and unary calls still work.
+// At the limit of streaming calls, further ones are rejected instead of waiting, and other calls still work.
 func TestStreamLimit(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, MaxStreams: 3})
@@ -203,6 +203,25 @@ func TestStreamLimit(t *testing.T) {
 	if _, err := callGreet(t, conn, "ann"); err != nil {
 		t.Error(err)
 	}
+	services(t, conn) // a client-streaming call
+}
+
+// A session method may exceed the limit of streaming calls, but only by the reserve.
+func TestSessionReserve(t *testing.T) {
+	_, conn := serve(t, Options{MaxStreams: 3, SessionMethods: []string{healthv1.Health_Watch_FullMethodName}})
+	watch := func() error {
+		stream, err := healthv1.NewHealthClient(conn).Watch(testContext(t, t.Context()), &healthv1.HealthCheckRequest{})
+		if err == nil {
+			_, err = stream.Recv()
+		}
+		return err
+	}
+	for i := range 3 + sessionReserve {
+		if err := watch(); err != nil {
+			t.Fatalf("call %d was not admitted: %v", i+1, err)
+		}
+	}
+	wantCode(t, watch(), errs.Busy)
 }
 
 // Shutdown does not wait for health watches or reflection streams, and reports the reason to them.

@@ -58,6 +58,9 @@ const (
 	minPingInterval = 5 * time.Second
 	// defaultMaxStreams limits the streaming calls per connection. Further ones are rejected.
 	defaultMaxStreams = 2048
+	// sessionReserve is how many more streaming calls are admitted if they write or serve an application, so that
+	// following readers cannot lock those out.
+	sessionReserve = 128
 	// unaryReserve is how many more streams HTTP/2 allows. A client at the HTTP/2 limit waits silently for a free
 	// stream, so calls that may never end must not be able to reach it.
 	unaryReserve = 256
