@@ -272,7 +272,7 @@ groups:
           description: "{{ $labels.code }} {{ $labels.subject }}. Run gesta status for the cause and the remedy."
           runbook_url: "https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#{{ $labels.code }}"
       - alert: GestaWarning
-        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|backup_inflated|command_field_dropped|commands_failing|commands_missing|compression_stalled|configuration_invalid|disk_filling|entities_expiring|erasure_incomplete|event_field_ignored|expression_mismatch|node_unchecked|old_states_differ|requests_failing|resource_unusable|retention_paused|rollback_limited|schema_violated|snapshots_failing|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|subscription_skipping|subscription_value_kept|token_expiring|under_replicated|unique_violated|view_corrupt|view_warning"} > 0)'
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|backup_inflated|command_field_dropped|commands_failing|commands_missing|compression_stalled|configuration_invalid|disk_filling|entities_expiring|erasure_incomplete|event_field_ignored|expression_mismatch|node_unchecked|old_states_differ|requests_failing|resource_unusable|retention_paused|rollback_limited|schema_violated|snapshots_failing|source_paused|source_warning|stale_snapshots|subscription_keys_merged|subscription_paused|subscription_rolled_back|subscription_skipping|subscription_value_kept|token_expiring|under_replicated|unique_violated|view_corrupt|view_warning"} > 0)'
         for: 15m
         labels: {severity: ticket}
         annotations:

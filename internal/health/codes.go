@@ -75,6 +75,7 @@ const (
 	SubscriptionFilterFailed Code = "subscription_filter_failed"
 	SubscriptionRolledBack   Code = "subscription_rolled_back"
 	SubscriptionValueKept    Code = "subscription_value_kept"
+	SubscriptionKeysMerged   Code = "subscription_keys_merged"
 	SourceStopped            Code = "source_stopped"
 	SourceStalled            Code = "source_stalled"
 	SourceBehind             Code = "source_behind"
@@ -173,6 +174,7 @@ var catalog = map[Code]Definition{
 	SubscriptionPaused:       warning("subscription", "run gesta subscriptions resume SUBJECT"),
 	SubscriptionFilterFailed: warning("subscription", "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"),
 	SubscriptionValueKept:    advice(1, "subscription", "if a column is named, declare its field, let it be cleared, or remove it; then run gesta subscriptions rebuild SUBJECT"),
+	SubscriptionKeysMerged:   advice(1, "subscription", "store the unconverted key in a text column that compares exactly; then run gesta subscriptions rebuild SUBJECT"),
 	SubscriptionRolledBack:   advice(0, "subscription", "run gesta subscriptions rebuild SUBJECT"),
 	SourceStopped:            failure("source", "correct the cause, then run gesta sources resume SUBJECT"),
 	SourceStalled:            failure("source", "correct the cause; ingestion resumes automatically"),

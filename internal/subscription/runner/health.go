@@ -88,6 +88,9 @@ func (m *Subscriptions) HealthCheck() health.Check {
 			all = append(all, m.stateVersionProblems(r)...)
 			if w, _ := r.Worker(); w != nil {
 				all = append(all, w.pipeline.copier.problems()...)
+				if cause := w.mergedKeys(); cause != "" {
+					all = append(all, health.Problem{Code: health.SubscriptionKeysMerged, Subject: r.name(), Cause: cause})
+				}
 			}
 		}
 		return all

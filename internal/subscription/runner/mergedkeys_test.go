@@ -45,6 +45,9 @@ func TestMergedKeysAreReported(t *testing.T) {
 			log.Add("orders", "a", "Paid", 1)
 			synctest.Wait()
 		}
+		if all := m.HealthCheck()(); len(all) != 1 || all[0].Code != health.SubscriptionKeysMerged {
+			t.Errorf("got the problems %+v, want subscription_keys_merged", all)
+		}
 		cancel()
 		<-done
 		if n := strings.Count(output.String(), mergeCause); n != 1 {
