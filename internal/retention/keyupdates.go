@@ -23,6 +23,7 @@ const (
 	maxRowKeys = 16
 	// keySearchTimeout limits the inferences of one call, so that they cannot make its erasures time out.
 	keySearchTimeout = leaderTimeout / 5
+	streamsPerPage   = 1000
 )
 
 // keySearch is the state that the requests of one call share for a topic and a shard.
@@ -76,7 +77,6 @@ func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearc
 
 // keyLinksFrom returns the lowest coverage.Record.KeyLinksFrom of the shard's current and former sources, by name.
 func (w *Worker) keyLinksFrom(ctx context.Context) (map[string]uint64, error) {
-	const streamsPerPage = 1000
 	from := map[string]uint64{}
 	var after []byte
 	for {
@@ -103,17 +103,13 @@ func (w *Worker) keyLinksFrom(ctx context.Context) (map[string]uint64, error) {
 
 // addLinkedKeys adds the keys to which the stream has a link after an offset.
 func (w *Worker) addLinkedKeys(ctx context.Context, e *event.Erasure, after uint64) error {
-	prefix := []byte(event.KeyLinkPrefix(e.Topic, e.Key))
-	links, more, err := w.Log.Streams([]byte(event.KeyLinks), prefix, nil, false, maxRowKeys)
+	links, err := w.listKeyLinks(e, after)
 	if err != nil {
 		return err
 	}
-	e.RowKeysIncomplete = e.RowKeysIncomplete || more
+	e.RowKeysIncomplete = e.RowKeysIncomplete || len(links) > maxRowKeys
 	slices.SortFunc(links, func(a, b event.StreamHead) int { return cmp.Compare(a.Offset, b.Offset) })
 	for _, stream := range links {
-		if stream.Offset <= after {
-			continue
-		}
 		link, err := w.newest(ctx, event.KeyLinks, string(stream.Key))
 		if err != nil {
 			return err
@@ -128,6 +124,27 @@ func (w *Worker) addLinkedKeys(ctx context.Context, e *event.Erasure, after uint
 		addRowKeys(e, other)
 	}
 	return nil
+}
+
+// listKeyLinks returns the links from a stream after an offset. It stops once it has more than e.RowKeys can hold.
+func (w *Worker) listKeyLinks(e *event.Erasure, after uint64) (links []event.StreamHead, _ error) {
+	prefix := []byte(event.KeyLinkPrefix(e.Topic, e.Key))
+	var last []byte
+	for {
+		page, more, err := w.Log.Streams([]byte(event.KeyLinks), prefix, last, last != nil, streamsPerPage)
+		if err != nil {
+			return nil, err
+		}
+		for _, stream := range page {
+			if stream.Offset > after && len(links) <= maxRowKeys {
+				links = append(links, stream)
+			}
+			last = stream.Key
+		}
+		if !more || len(page) == 0 || len(links) > maxRowKeys {
+			return links, nil
+		}
+	}
 }
 
 // addRowKeys adds keys to e.RowKeys, up to the limit.

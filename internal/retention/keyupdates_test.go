@@ -136,12 +136,17 @@ func TestKeyLinksOutliveTheirEvents(t *testing.T) {
 func TestKeyLinksEndWithTheirTopic(t *testing.T) {
 	x := newCapture(t)
 	x.upgrade()
-	x.updateKey("old", "ann")
+	for i := range 3 * maxRowKeys {
+		x.updateKey(fmt.Sprint(i), "ann")
+	}
 	x.w.DroppedTopics = func() map[string][]uint32 { return map[string][]uint32{"t": {1}} }
 	x.w.TopicClosed = func(context.Context, string, uint32) error { return nil }
 	x.round(time.Minute)
 	x.commit(x.change("ann", "RowRead"))
 	x.expectReceipt(preview("ann"), false)
+	x.updateKey("ann", "new")
+	x.updateKey("old", "ann")
+	x.expectReceipt(preview("ann"), false, "new", "old")
 }
 
 func TestKeyUpdatesOfEarlierRelease(t *testing.T) {
