@@ -21,6 +21,7 @@ func (c *Core) adoptCoverage(now time.Time, s storedCheckpoint) {
 	spans := newSpanSet(s.records, s.end)
 	key := coverage.SourceKey(r.sourceID)
 	r.unrecorded = state.Recorder != state.Writer
+	r.unlinked = r.unrecorded
 	// An idle source's heartbeats remain valid after RewriteCheckpoint, unless they depend on a lost record.
 	noneLost := spans.get(key).Sequence == r.get(key).Sequence && !r.changed[key]
 	switch {

@@ -380,6 +380,26 @@ func TestKeyLinksStartAfterEarlierReleases(t *testing.T) {
 	}
 }
 
+// An upgraded source can reconnect many times before it completes its first heartbeat.
+func TestKeyLinksStartOnceAcrossReconnects(t *testing.T) {
+	s := newCoverageSim(t, 1)
+	s.run(50)
+	s.commit([]byte(`{"gesta":{"writer":"earlier"}}`))
+	want := uint64(len(s.commits)) + 1
+	s.restart()
+	for range 3 {
+		s.produce("")
+		for s.storedSteps() < len(s.script) {
+			s.step()
+			s.syncEnd = -1
+		}
+		s.core.FeedFailed(s.now, errors.New("the connection broke"))
+	}
+	if got := s.sourceRecord(); got.KeyLinksFrom != want || got.Sequence != 2 {
+		t.Errorf("got the record %+v, want the second, with links from %d", got, want)
+	}
+}
+
 // After the clock has stepped back, recorded time does not advance, so a time selects none of the new commits.
 func TestCoverageAfterClockStepsBack(t *testing.T) {
 	s := newCoverageSim(t, 1)

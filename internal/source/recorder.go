@@ -19,6 +19,7 @@ type recorder struct {
 	heartbeats
 	sourceID, name string
 	history        topicHistory
+	unlinked       bool // an earlier release may have written since coverage.Record.KeyLinksFrom
 
 	viewed    []string          // the topics of the captured views
 	describer TableDescriber    // the open feed, or nil
@@ -54,10 +55,11 @@ func (r *recorder) sourceSpan(reason coverage.Reason) spanID {
 
 // recordKeyLinks records that the following key updates have links, unless the earlier ones have too.
 func (r *recorder) recordKeyLinks() {
-	if key := coverage.SourceKey(r.sourceID); r.get(key).KeyLinksFrom == 0 || r.unrecorded {
+	if key := coverage.SourceKey(r.sourceID); r.get(key).KeyLinksFrom == 0 || r.unlinked {
 		r.edit(key).Source = r.name
 		r.edit(key).KeyLinksFrom = r.lastChange + 1
 	}
+	r.unlinked = false
 }
 
 // isViewed reports whether a captured view reads one of the source's tables.
