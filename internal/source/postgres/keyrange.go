@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -76,7 +77,7 @@ func (r keyRange) condition(ctx context.Context, sql session, t *table, key []st
 }
 
 // cursor is a position in the order of a key, with one value per column. The start of the table is nil. The values are
-// row data, so they must not be part of a statement's text, which the server logs and shows to other sessions.
+// row data, so they stay out of a statement's text if possible. The server logs it and shows it to other sessions.
 type cursor []keyValue
 
 // keyValue is the text of a value or, if that is lossy, the result of storedKeySQL.
@@ -114,11 +115,23 @@ func (c cursor) valueSQL(ctx context.Context, sql session, t *table, name string
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf(storedValueSQL, i+1, typ[0][0]), nil
+	if typ[0][1] == "t" {
+		return fmt.Sprintf(storedValueSQL, i+1, typ[0][0]), nil
+	}
+	var escaped strings.Builder
+	for digits := range slices.Chunk([]byte(c[i].text), 2) {
+		escaped.WriteString(`\x` + string(digits))
+	}
+	return fmt.Sprintf(storedLiteralSQL, i+1, escaped.String(), quoted(name)), nil
 }
 
-// baseTypeSQL returns the type of a table's column, without a domain or a length.
-const baseTypeSQL = `select format_type(pg_typeof(coalesce((select %s from %s limit 0), null)), -1)`
+// baseTypeSQL returns the type of a table's column, without a domain or a length, and whether the role may name it.
+const baseTypeSQL = `select format_type(oid, -1), has_schema_privilege(typnamespace, 'usage') from pg_type
+	where oid = pg_typeof(coalesce((select %s from %s limit 0), null))`
+
+// storedLiteralSQL replaces storedValueSQL for a type that the role may not name. Only a literal can then have both that
+// type and the stored bytes. The parameter must still occur in the statement.
+const storedLiteralSQL = `case when $%d::text is not null then coalesce(E'%s', %s) end`
 
 // storedValueSQL converts a parameter with the result of storedKeySQL to a type. The encoding's name would give the
 // text the collation C. Outside of the subquery, the default collation yields to the column's.

@@ -67,6 +67,20 @@ func TestKeyRangesInLossyEncoding(t *testing.T) {
 	}
 }
 
+// A role can read a column without a privilege on the schema of its type.
+func TestKeyRangesNeedNoPrivilegeOnKeyType(t *testing.T) {
+	sql := sessionAt(t, lossyDatabase(t))
+	run(t, sql, `create schema hidden; create type hidden.label as enum ('a', E'\x8f\xa2\xf1', E'\xad\xf0', 'z');
+		create table items(k hidden.label, id int, primary key (k, id));
+		insert into items select k, id from unnest(enum_range(null::hidden.label)) k, generate_series(1, 2) id;
+		grant select on items to public; set role pg_monitor`)
+	want, err := sql.query(t.Context(), "select k, id from items order by k, id")
+	must(t, err)
+	if got, err := readRowByRow(t, sql, []string{"k", "id"}, len(want)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("read %q, %v; want %q", got, err, want)
+	}
+}
+
 // A range's statement has no row data, and starts at its key in the index, whatever the database's plan_cache_mode.
 func TestKeyRangeUsesParameters(t *testing.T) {
 	url := lossyDatabase(t)
