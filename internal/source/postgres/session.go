@@ -15,14 +15,17 @@ import (
 // sessionSettings override role and database defaults. They fix the text format of values and the kind of transactions,
 // disable timeouts that could end a long snapshot or wait, and make row-level security fail a snapshot instead of silently hiding rows.
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
-// A generic plan would not use an index for a keyRange.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
-	"client_encoding": "UTF8", "row_security": "off", "jit": "off", "array_nulls": "on",
-	"plan_cache_mode":    "force_custom_plan",
+	"client_encoding": "UTF8", "row_security": "off", "jit": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 	"default_transaction_read_only": "off", "default_transaction_isolation": "read committed",
 }
+
+// settingsSQL adds to sessionSettings without adding startup parameters, which a proxy may refuse. A generic plan would
+// not use an index for a keyRange. PostgreSQL 11 lacks that setting, and must get as far as the version check.
+const settingsSQL = `set array_nulls = on; select set_config('plan_cache_mode', 'force_custom_plan', false)
+	where current_setting('plan_cache_mode', true) is not null`
 
 // monetarySQL selects the C locale for money values, unless that would change them. The type stores an integer, and
 // lc_monetary determines how many of its digits are the fraction.
@@ -63,7 +66,7 @@ func connect(ctx context.Context, config *pgconn.Config, params map[string]strin
 		return session{}, err
 	}
 	s := session{PgConn: c, defaultZone: c.ParameterStatus("TimeZone")}
-	setup := monetarySQL + "; set timezone = 'UTC'"
+	setup := settingsSQL + "; " + monetarySQL + "; set timezone = 'UTC'"
 	if c.ParameterStatus("server_encoding") == "SQL_ASCII" {
 		// SQL_ASCII databases do no conversion, and UTF8 would fail on the first invalid byte.
 		setup += "; set client_encoding = 'SQL_ASCII'"
