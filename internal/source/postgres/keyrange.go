@@ -129,8 +129,8 @@ func (c cursor) valueSQL(ctx context.Context, sql session, t *table, name string
 const baseTypeSQL = `select format_type(oid, -1), has_schema_privilege(typnamespace, 'usage') from pg_type
 	where oid = pg_typeof(coalesce((select %s from %s limit 0), null))`
 
-// storedLiteralSQL replaces storedValueSQL for a type that the role may not name. Only a literal can then have both that
-// type and the stored bytes. The parameter must still occur in the statement.
+// storedLiteralSQL replaces storedValueSQL for a type that the role may not name. Only a literal can then have both
+// that type and the stored bytes. The parameter must still occur in the statement.
 const storedLiteralSQL = `case when $%d::text is not null then coalesce(E'%s', %s) end`
 
 // storedValueSQL converts a parameter with the result of storedKeySQL to a type. The encoding's name would give the
