@@ -2,6 +2,7 @@ package exprcheck
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -74,7 +75,7 @@ func (l lostField) check() Finding {
 	if at < 0 {
 		return Finding{}
 	}
-	other := resource.Expression(l.missed.parent.path).Member(unread[at])
+	other := l.siblingPath(unread[at])
 	return Finding{
 		Type: Unchecked, IsAmbiguous: true,
 		Cause:  fmt.Sprintf("%s, and its replacement may be %s instead of %s", f.Cause, other, substitute),
@@ -84,9 +85,44 @@ func (l lostField) check() Finding {
 
 // unreadFields returns the fields that the later version adds next to the lost one, and that the expression ignores.
 func (l lostField) unreadFields() []string {
-	return slices.DeleteFunc(addedFields(l.missed, l.found), func(name string) bool {
-		return l.later.finds(string(resource.Expression(l.missed.parent.path).Member(name)))
+	unread := slices.DeleteFunc(addedFields(l.missed, l.found), func(name string) bool {
+		return l.later.finds(l.siblingPath(name))
 	})
+	for _, name := range l.unlistedNames() {
+		if !slices.ContainsFunc(l.later.reads, func(r read) bool { return r.path == l.siblingPath(name) }) {
+			unread = append(unread, name)
+		}
+	}
+	return unread
+}
+
+func (l lostField) siblingPath(name string) string {
+	return string(resource.Expression(l.missed.parent.path).Member(name))
+}
+
+// unlistedNames returns the new names that a migration gives the lost field, and that an open schema does not list.
+func (l lostField) unlistedNames() (names []string) {
+	for _, m := range l.migrations() {
+		for _, key := range slices.Sorted(maps.Keys(m.Set)) {
+			name, isSibling := strings.CutPrefix("data."+key, l.missed.parent.path+".")
+			_, presence := l.missed.parent.typ.Field(name)
+			isUnlisted := presence == declared.Unlisted || presence == declared.Dynamic
+			if isSibling && isUnlisted && !strings.Contains(name, ".") && l.isRenamedTo("data."+key, m) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// migrations returns the steps that convert the earlier version, if the resource no longer receives that unchanged.
+func (l lostField) migrations() []*resource.Migration {
+	s := l.later.topic.schemas[l.later.in.name]
+	if s == nil || !l.earlier.in.isSuperseded || l.missed.variable != "data" {
+		return nil
+	}
+	steps, _ := s.migrationsFrom(l.earlier.in.version)
+	return steps
 }
 
 // substitute returns a field that the expression reads in both versions, and finds only in the later one, or "".
@@ -99,6 +135,9 @@ func (l lostField) substitute() string {
 
 // resembles reports whether an added field is declared like the lost one. If there is a migration, it must set the field.
 func (l lostField) resembles(name string) bool {
+	if slices.Contains(l.unlistedNames(), name) {
+		return true
+	}
 	if s := l.later.topic.schemas[l.later.in.name]; s != nil && l.missed.parent.path == "data" {
 		steps, _ := s.migrationsFrom(l.earlier.in.version)
 		if len(steps) > 0 && !maySet(steps[0], name) {
@@ -131,13 +170,9 @@ func (l lostField) handlesAbsence(n *filter.Syntax) bool {
 // followsMigration reports whether a migration renames the lost field, and the expression then reads the new name instead.
 // The earlier version may already declare that name.
 func (l lostField) followsMigration() bool {
-	s := l.later.topic.schemas[l.later.in.name]
-	if s == nil || !l.earlier.in.isSuperseded || l.missed.variable != "data" {
-		return false
-	}
-	steps, _ := s.migrationsFrom(l.earlier.in.version)
+	steps := l.migrations()
 	for _, r := range l.later.reads {
-		renames := func(m *resource.Migration) bool { return l.isRenamedTo(r, m) }
+		renames := func(m *resource.Migration) bool { return l.isRenamedTo(r.path, m) }
 		choosesIt := func(n *filter.Syntax) bool { return l.choosesInstead(r, n) }
 		if r.presence != declared.Absent && slices.ContainsFunc(steps, renames) && l.syntax.Contains(choosesIt) {
 			return true
@@ -147,8 +182,8 @@ func (l lostField) followsMigration() bool {
 }
 
 // isRenamedTo reports whether a migration computes a field from the lost one, which it drops.
-func (l lostField) isRenamedTo(r read, m *resource.Migration) bool {
-	value, isSet := m.Set[strings.TrimPrefix(r.path, "data.")]
+func (l lostField) isRenamedTo(path string, m *resource.Migration) bool {
+	value, isSet := m.Set[strings.TrimPrefix(path, "data.")]
 	if !isSet || !slices.Contains(m.Drop, strings.TrimPrefix(l.missed.path, "data.")) {
 		return false
 	}

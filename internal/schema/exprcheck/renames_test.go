@@ -68,3 +68,26 @@ func TestOpenSchemaDoesNotHideARename(t *testing.T) {
 	expect(t, c, VersionNotCovered, `value has(data.by) ? data.by : ""`)
 	expect(t, c, "", `value has(data.by) ? data.by : data.author`)
 }
+
+func TestAnotherFieldOfAnOpenSchemaDoesNotHideARename(t *testing.T) {
+	const schema = "versions: {0: {json: {}}, 1: {json: {type: object, %s}, migrate: {%s}}}"
+	const rename, listsNote = "drop: [by], set: {author: data.by}", "properties: {note: {type: string}}"
+	const note = ` + (has(data.note) ? data.note : "")`
+	const oldName, bothNames = `value (has(data.by) ? data.by : "")`, `value (has(data.by) ? data.by : data.author)`
+
+	c := deployment{candidate: "Saved 0: {by: string}", schema: fmt.Sprintf(schema, "", rename)}.catalog(t)
+	expect(t, c, VersionNotCovered, oldName+note)
+	expect(t, c, "", bothNames+note, `owners data.by, data.author`)
+
+	c = deployment{candidate: "Saved 0: {by: string}", schema: fmt.Sprintf(schema, listsNote, rename)}.catalog(t)
+	expect(t, c, "unchecked?", oldName+note)
+	expect(t, c, "unknown_field?", bothNames+note)
+
+	// The migrated event also lacks a listed field, so the schema looks like a wider type of its version.
+	c = deployment{
+		candidate: "Saved 0: {meta: {by: string}, note: string}",
+		schema: fmt.Sprintf(schema, "properties: {meta: {type: object}, note: {type: string}}",
+			"drop: [meta.by, note], set: {meta.author: data.meta.by}"),
+	}.catalog(t)
+	expect(t, c, VersionNotCovered, `value (has(data.meta.by) ? data.meta.by : "")`+note)
+}
