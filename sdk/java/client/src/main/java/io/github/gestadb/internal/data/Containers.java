@@ -153,6 +153,8 @@ final class Containers {
             return false;
         } catch (NullPointerException e) {
             return true;
+        } catch (RuntimeException e) { // The view belongs to a collection outside the JDK.
+            return false;
         }
     }
 

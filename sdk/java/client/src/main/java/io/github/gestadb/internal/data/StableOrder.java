@@ -119,7 +119,11 @@ final class StableOrder extends ValueSerializerModifier {
 
     /** Returns the key by which a started handler sorts. It is that of release 0.5 unless that one can vary. */
     private static String stableText(@Nullable Object value) {
-        return textMayVary(value, 0) ? describe(value, 0) : String.valueOf(value);
+        try {
+            return textMayVary(value, 0) ? describe(value, 0) : String.valueOf(value);
+        } catch (RuntimeException | StackOverflowError e) { // A toString may follow a lazy or cyclic reference.
+            return describe(value, 0);
+        }
     }
 
     /** The class of a nested set or map does not count, because a snapshot may change it. */

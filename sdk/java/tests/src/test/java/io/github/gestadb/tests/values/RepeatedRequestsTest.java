@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.gestadb.Append;
+import io.github.gestadb.Data;
 import io.github.gestadb.Decision;
 import io.github.gestadb.Entity;
 import io.github.gestadb.GestaClient;
@@ -14,7 +15,9 @@ import io.github.gestadb.Read;
 import io.github.gestadb.Startup;
 import io.github.gestadb.test.GestaExtension;
 import io.github.gestadb.test.GestaNode;
+import java.util.AbstractMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -34,6 +37,15 @@ class RepeatedRequestsTest {
     record Tag(Set<String> names, Map<String, Integer> counts) {}
 
     record Count(int n) {}
+
+    record Unprintable(int n) {
+        @Override
+        public String toString() {
+            throw new IllegalStateException("not loaded");
+        }
+    }
+
+    record Parts(Set<Unprintable> parts) {}
 
     private final String name = "k" + UUID.randomUUID();
     private final Entity<Count, Tag, Count> kind = Entity.builder(name, Count.class, Tag.class, Count.class)
@@ -80,6 +92,33 @@ class RepeatedRequestsTest {
             }
             assertEquals("{\"names\":[\"BB\",\"Aa\"],\"counts\":{\"BB\":1,\"Aa\":1}}", stored.toString());
         }
+    }
+
+    @Test
+    void aViewMayHaveElementsWhoseToStringFails() {
+        var parts = unmodifiableSet(new HashSet<>(List.of(new Unprintable(1), new Unprintable(2))));
+        assertEquals("[{\"n\":1},{\"n\":2}]", Data.of(parts).text());
+        assertEquals(
+                "{\"parts\":[{\"n\":1},{\"n\":2}]}", Data.of(new Parts(parts)).text());
+    }
+
+    @Test
+    void aViewMayBelongToAMapThatRefusesNull() {
+        var map = new AbstractMap<String, Integer>() {
+            @Override
+            public Set<Map.Entry<String, Integer>> entrySet() {
+                return second.entrySet();
+            }
+
+            @Override
+            public boolean containsKey(Object key) {
+                if (key == null) {
+                    throw new IllegalArgumentException("null key");
+                }
+                return second.containsKey(key);
+            }
+        };
+        assertEquals("{\"BB\":1,\"Aa\":1}", Data.of(unmodifiableMap(map)).text());
     }
 
     private Append append(Object data, String id) {
