@@ -290,10 +290,20 @@ func (p *Pool[C]) put(c *Pooled[C], reusable bool) {
 	}
 }
 
-// expire closes the surplus connections that have reached MaxIdle.
+// expire closes the surplus connections that have reached MaxIdle. It keeps the last idle one while a caller has a slot
+// but no connection, because that caller's login may be rejected.
 func (p *Pool[C]) expire() {
 	defer errs.Contain(context.Background())
-	p.closeIdle(func(c *Pooled[C]) bool { return p.surplus() > 0 && time.Since(c.releasedAt) >= p.config.MaxIdle })
+	p.closeIdle(func(c *Pooled[C]) bool {
+		if p.surplus() <= 0 || time.Since(c.releasedAt) < p.config.MaxIdle {
+			return false
+		}
+		isFallback := len(p.idle) == 1 && len(p.slots) > p.open-len(p.idle)
+		if isFallback {
+			c.idleTimer.Reset(p.config.MaxIdle)
+		}
+		return !isFallback
+	})
 }
 
 // closeIdle closes idle connections, the least recently used first, while selected returns true. It calls selected with

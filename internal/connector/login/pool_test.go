@@ -174,3 +174,30 @@ func TestCanceledCallerLeavesWorkingConnectionsOpen(t *testing.T) {
 		})
 	}
 }
+
+// Connections that were opened together are due for replacement and expiry at about the same time.
+func TestSpareConnectionDoesNotExpireDuringALogin(t *testing.T) {
+	for name, password := range map[string]string{"rejected": "new", "accepted": "old"} {
+		t.Run(name, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
+				c := newCluster(1)
+				config := c.poolConfig(0, "old")
+				p := agedPool(t, config, 2)
+				c.setPassword(password)
+				p.mu.Lock()
+				expiry := p.idle[0].releasedAt.Add(config.MaxIdle)
+				p.mu.Unlock()
+				<-time.After(time.Until(expiry) - time.Millisecond)
+				conn, err := p.Acquire(t.Context())
+				if err != nil {
+					t.Fatalf("the pool has lost its connections: %v", err)
+				}
+				conn.Release(false)
+				<-time.After(2 * config.MaxIdle)
+				if open := p.Connections(); open != 0 {
+					t.Errorf("an unused pool has %d connections, want 0", open)
+				}
+			})
+		})
+	}
+}
