@@ -26,6 +26,6 @@ func TestManyReadersDoNotBlockWrites(t *testing.T) {
 		}
 	}
 	if _, err := c.Append(testcluster.Context(t), write); err != nil {
-		t.Errorf("the append failed beside %d readers: %v", maxStreams, err)
+		t.Errorf("the append failed with %d readers: %v", maxStreams, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-func TestHangingTransactionIsWrittenAgain(t *testing.T) {
+func TestHangingTransactionIsRewritten(t *testing.T) {
 	r := newCoreFixture(t)
 	a := r.add("1", "a", none)
 	r.accept(r.take())
@@ -50,7 +50,7 @@ func TestHangingTransactionIsEndedWithoutCallers(t *testing.T) {
 	}
 }
 
-func TestLostMarksAreWrittenAgain(t *testing.T) {
+func TestLostMarksAreRewritten(t *testing.T) {
 	r := newCoreFixture(t)
 	r.add("1", "a", none).Deadline = r.now.Add(time.Hour)
 	r.c.expiry = r.now.Add(time.Hour)
