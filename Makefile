@@ -207,9 +207,10 @@ test-system: PACKAGE_TIMEOUT = 60m
 test-system: ## run all features together against a model: some seeds, and a sample of the life-cycle sequences
 	$(TEST) tier:system
 
+# A part uses one core, so several run at once.
 test-system-long: ## run all life-cycle sequences of the whole-system test, in eight parts (PARTS='1 2' selects some)
-	@failed=0; for part in $(PARTS); do echo "part $$part of 8"; \
-	  $(TEST) ./test/system -run '^TestLifeCycles$$' -part $$part/8 || failed=1; done; exit $$failed
+	printf '%s\n' $(PARTS) | xargs -P $(or $(JOB_LIMIT),$(CORES)) -I NUMBER \
+	  env $(TEST) ./test/system -run '^TestLifeCycles$$' -part NUMBER/8
 
 # The chaos tests depend on timing, so their packages run one at a time.
 test-chaos: TEST_ENV =
