@@ -46,6 +46,11 @@ func (b testbed) compareHistory(seed uint64) {
 	s.sql("drop table large")
 	s.define("customers", "customers", "history: true")
 	s.define("orders", "orders", "history: true")
+	// The views have all rows before the source has recorded the end of the snapshots, where their past begins.
+	testkit.Eventually(s.t, "the initial snapshots have ended", func() bool {
+		result, err := s.client.Query(s.t.Context(), client.Query{SQL: "select count(*) from customers, orders"})
+		return err == nil && len(result.Warnings) == 0
+	})
 
 	var recorded []recordedReports
 	for moment := range 20 {
