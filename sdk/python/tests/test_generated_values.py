@@ -10,7 +10,6 @@ from zoneinfo import ZoneInfo
 
 import pydantic
 from gestadb import GestaError, _codec
-from gestadb._compare import distinct_parts
 from gestadb._findings import Rules
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
@@ -125,11 +124,7 @@ def check(value):
         read = adapter.validate_json(released, strict=dataclasses.is_dataclass(value) or None)
     except ValueError:
         return
-    if plain(read) != plain(value):
-        return
-    if any(isinstance(part, set) and len(part) > 1 for part in distinct_parts(value)):
-        assert sorted(data) == sorted(released)  # test_sets.py checks the order
-    else:
+    if plain(read) == plain(value):
         assert data == released
 
 

@@ -1,4 +1,4 @@
-"""Equal sets have the same encoding in every process."""
+"""With `start`, equal sets have the same encoding in every process."""
 
 import dataclasses
 import enum
@@ -65,37 +65,23 @@ def print_encodings(rules):
             assert repr(value) == before
 
 
-def run_with_seed(seed, *args):
+def run_with_seed(seed):
     env = os.environ | {"PYTHONHASHSEED": seed}
-    return subprocess.check_output([sys.executable, *args], env=env, text=True, timeout=TIMEOUT).splitlines()
+    return subprocess.check_output([sys.executable, __file__], env=env, text=True, timeout=TIMEOUT).splitlines()
 
 
-@pytest.mark.parametrize(("client", "seeds"), [("plain", ["random", "random"]), ("started", ["1", "2"])])
-def test_processes_agree(client, seeds):
-    first, second = (run_with_seed(seed, __file__, client) for seed in seeds)
-    assert first == second
+def test_processes_agree():
+    assert run_with_seed("1") == run_with_seed("2")
 
 
-def test_only_a_started_client_changes_a_reproducible_order():
-    members = {16, 8, 1}
-    assert json.loads(_codec.encode(members)[1]) == list(members) != [1, 8, 16]
-    assert json.loads(_codec.encode(members, rules=Rules(started=True))[1]) == [1, 8, 16]
+@pytest.mark.parametrize("members", [{16, 8, 1}, set(WORDS)], ids=["numbers", "strings"])
+def test_only_a_started_client_changes_the_order(members):
+    assert json.loads(_codec.encode(members)[1]) == list(members)
+    assert json.loads(_codec.encode(members, rules=Rules(started=True))[1]) == sorted(members)
 
 
-def test_fixed_hash_seed_keeps_its_order():
-    program = f"from gestadb import _codec; s = set({WORDS!r}); print(_codec.encode(s)[1].decode()); print(*s)"
-    encoded, members = run_with_seed("1", "-c", program)
-    assert json.loads(encoded) == members.split()
-
-
-def with_serializer(serialize, **fields):
-    return pydantic.create_model("R", x=(Annotated[Any, pydantic.PlainSerializer(serialize)], ...), **fields)
-
-
-@pytest.mark.parametrize("serialize", [sorted, repr, lambda members: type(members).__name__])
-def test_serializer_keeps_its_bytes_without_start(serialize):
-    value = with_serializer(serialize, numbers=(set[int], {16, 8, 1}))(x=set(WORDS))
-    assert _codec.encode(value)[1].decode() == value.model_dump_json()
+def with_serializer(serialize):
+    return pydantic.create_model("R", x=(Annotated[Any, pydantic.PlainSerializer(serialize)], ...))
 
 
 @pytest.mark.parametrize(("cls", "text"), [(set, "{1, 8, 16}"), (frozenset, "frozenset({1, 8, 16})")])
@@ -129,4 +115,4 @@ def test_sets_that_the_annotations_do_not_name_are_sorted():
 
 
 if __name__ == "__main__":
-    print_encodings(Rules(started=sys.argv[1] == "started"))
+    print_encodings(Rules(started=True))

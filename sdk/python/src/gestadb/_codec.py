@@ -9,7 +9,7 @@ import functools
 import json
 import math
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from types import UnionType
 from typing import Any, Generic, TypeVar, Union, cast, get_args, get_origin
@@ -497,16 +497,11 @@ def mode_of(rules: Rules, default: Mode = Mode.STORE) -> Mode:
     return Mode.REVEAL if rules.reveal_hidden else default
 
 
-def with_sorted_sets(value: T, rules: Rules, declared: type[Any] | None = None) -> T:
-    """Prepare a value so that its sets have the same encoding in every process."""
-    if has_only_scalars(value) or not _may_have_sets(type(value)):
+def with_sorted_sets(value: T, rules: Rules) -> T:
+    """Prepare a started client's value so that its sets have the same encoding in every process."""
+    if not rules.started or has_only_scalars(value) or not _may_have_sets(type(value)):
         return value
-
-    def is_customized(classes: Iterable[type]) -> bool:
-        annotated = [cls for cls in classes if _is_class(cls) or hasattr(cls, "_fields")]
-        return any(_is_customized(cls) for cls in (declared, *annotated) if cls)
-
-    return sort_sets(value, rules.started, is_customized)
+    return sort_sets(value)
 
 
 def _may_have_sets(cls: type[Any]) -> bool:
@@ -514,14 +509,6 @@ def _may_have_sets(cls: type[Any]) -> bool:
         return not _is_class(cls) or codec_for(cls)._schema.may_have_sets
     except Exception:  # encoding reports a class that pydantic cannot describe
         return True
-
-
-def _is_customized(cls: type[Any]) -> bool:
-    try:
-        schema = codec_for(cls)._schema
-    except Exception:  # pydantic cannot describe the class on its own
-        return True
-    return schema.has_serializers or schema.has_exclusions
 
 
 def parameter(value: object, field: str, rules: Rules) -> Any:
@@ -547,7 +534,7 @@ def encode(
     if declared and codec.content_type == _protobuf.CONTENT_TYPE and _protobuf.name_of(declared):
         codec = codec_for(declared)  # refuses another message, whose bytes the reader could misinterpret
     mode = mode_of(rules)
-    value = with_sorted_sets(value, rules, declared)
+    value = with_sorted_sets(value, rules)
     encoded = None
     if declared and declared is not cls and codec.content_type == codec_for(declared).content_type == JSON:
         encoded = _encode_as(declared, value, mode)

@@ -343,7 +343,7 @@ class Entity(Generic[S, C, E]):
 
     def _encode_state(self, state: S, check_classes: bool = True) -> tuple[Encoded, list[Finding]]:
         """Encode a state, and return what it loses. Only a state that loses nothing may become a snapshot."""
-        encoded = self._state.round_trip(with_sorted_sets(state, self._rules, self._state._cls), mode_of(self._rules))
+        encoded = self._state.round_trip(with_sorted_sets(state, self._rules), mode_of(self._rules))
         exposed = [finding for finding in encoded.findings if finding.effect is Effect.EXPOSED]
         lost = [finding for finding in encoded.findings if finding.effect is not Effect.EXPOSED]
         equal = False

@@ -2,14 +2,10 @@
 
 import copy
 import math
-import os
-import sys
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from collections.abc import Set as AbstractSet
-from datetime import date, time
 from enum import Enum
-from pathlib import PurePath
 from typing import Any, TypeVar
 
 from gestadb._bulk import parts_by_class
@@ -17,8 +13,6 @@ from gestadb._compare import SCALARS, SECRETS, fields_of, parts_of
 from gestadb._iterators import with_changes
 
 T = TypeVar("T")
-
-_HAS_RANDOM_SEED = bool(sys.flags.ignore_environment) or not os.environ.get("PYTHONHASHSEED", "").isdigit()
 
 
 class _Sorted:
@@ -53,19 +47,12 @@ _SORTED: dict[type, type] = {set: _SortedSet, frozenset: _SortedFrozenset}
 _PLAIN = {replacement: plain for plain, replacement in _SORTED.items()}
 
 
-def sort_sets(value: T, always: bool, is_customized: Callable[[Iterable[type]], bool]) -> T:
-    """Return a value for the encoder in which sets iterate in order. The original is not modified.
-
-    Unless `always` is set, a value that has the same bytes in every process keeps them: they may have been stored.
-    That may be any value whose classes customize their encoding, for example by sorting or excluding a set.
-    """
+def sort_sets(value: T) -> T:
+    """Return a value for the encoder in which sets iterate in order. The original is not modified."""
     if isinstance(value, dict) and SCALARS.issuperset(map(type, value.values())):
         return value
     parts = parts_by_class(value)
-    sets = [part for cls in _SORTED for part in parts.get(cls, ()) if len(part) > 1]
-    if not sets:
-        return value
-    if not always and (not any(map(_has_random_order, sets)) or is_customized(parts)):
+    if not any(len(part) > 1 for cls in _SORTED for part in parts.get(cls, ())):
         return value
     replaced: T = _replace(value, {})
     return replaced
@@ -79,25 +66,6 @@ def sort_like(value: T, original: object) -> T:
 def original_class(value: object) -> type:
     """Return the class that a value had before `sort_sets`."""
     return _PLAIN.get(type(value), type(value))
-
-
-def _has_random_order(members: AbstractSet[Any]) -> bool:
-    return _HAS_RANDOM_SEED and any(map(_has_seeded_hash, members))
-
-
-def _has_seeded_hash(value: Any) -> bool:
-    if isinstance(value, (str, bytes, PurePath, *SECRETS)):
-        return True
-    if isinstance(value, Enum):
-        return hash(value) == hash(value.name)
-    if isinstance(value, (date, time)):
-        return getattr(value, "tzinfo", None) is None
-    items = tuple(item for _, item in parts_of(value) or ())
-    try:
-        hashes_items = isinstance(value, frozenset) or hash(value) in map(hash, (items, *items))
-    except TypeError:  # its class has its own hash function
-        return False
-    return hashes_items and any(map(_has_seeded_hash, items))
 
 
 def _replace(value: Any, replaced: dict[int, tuple[Any, Any]]) -> Any:
