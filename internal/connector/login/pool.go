@@ -164,11 +164,11 @@ func (p *Pool[C]) next(ctx context.Context) (*Pooled[C], error) {
 	return p.renew(ctx, c)
 }
 
-// renew replaces a connection that has reached its age. To stay within Size, it closes old first if another connection
-// is idle or the pool is full, but never the last one.
+// renew replaces a connection that has reached its age. If the pool is full, it closes old first to stay within Size,
+// unless old is the last one.
 func (p *Pool[C]) renew(ctx context.Context, old *Pooled[C]) (*Pooled[C], error) {
 	p.mu.Lock()
-	reserved := len(p.idle) == 0 && p.tryReserve()
+	reserved := len(p.slots)+len(p.idle) < p.config.Size && p.tryReserve()
 	p.mu.Unlock()
 	if reserved {
 		defer func() { <-p.slots }()

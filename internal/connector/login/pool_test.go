@@ -140,6 +140,24 @@ func TestPoolKeepsAConnectionWhileAnotherIsInUse(t *testing.T) {
 	})
 }
 
+// An idle connection is no substitute for the one in hand, because it may be dead, or go to a long reader.
+func TestPoolKeepsAnAgedConnectionAlthoughAnotherIsIdle(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newCluster(1)
+		config := c.poolConfig(0, "old")
+		checks := 0
+		config.Alive = func(context.Context, time.Time, time.Duration) bool {
+			checks++
+			return checks == 1
+		}
+		p := agedPool(t, config, 2)
+		c.setPassword("new")
+		if _, err := use(t.Context(), p, 0); err != nil {
+			t.Errorf("got %v, want the connection that passed its check", err)
+		}
+	})
+}
+
 func TestCanceledCallerLeavesWorkingConnectionsOpen(t *testing.T) {
 	for step, connections := range map[string]int{"login": 1, "ping": 2} {
 		t.Run(step, func(t *testing.T) {
