@@ -1,6 +1,7 @@
 package sqltable
 
 import (
+	"net/netip"
 	"strconv"
 	"strings"
 	"unicode"
@@ -12,7 +13,6 @@ type Conversion uint8
 
 // The conversions.
 const (
-	// NoConversion also stands for a type whose rules are unknown.
 	NoConversion Conversion = iota
 	ToInteger
 	ToDecimal
@@ -24,6 +24,10 @@ const (
 	IgnoreCase
 	// IgnoreAccents is a collation that may also ignore case and trailing spaces.
 	IgnoreAccents
+	ToIPAddress
+	ToMACAddress
+	// ToUnknown is a type whose rules are unknown, so that any two strings may be equal.
+	ToUnknown
 )
 
 // Spelling describes how a string is written, regardless of its value. Two strings can convert to the same value only
@@ -63,7 +67,15 @@ func (c Conversion) Spelling(text string, precision int) (s Spelling, ok bool) {
 		s.Ambiguous = strings.ContainsAny(text, "eE") || (n == Decimal{} && strings.HasPrefix(text, "-"))
 		return s, isNumber
 	case ToUUID:
-		return uuidSpelling(text)
+		const uuidDigits = 32
+		s, digits := hexSpelling(text)
+		return s, digits == uuidDigits
+	case ToMACAddress:
+		s, _ = hexSpelling(text)
+	case ToIPAddress:
+		s = addressSpelling(text)
+	case ToUnknown:
+		s.Ambiguous = true
 	case ToBytes:
 		if digits, isHex := strings.CutPrefix(text, `\x`); isHex {
 			s = caseOf(digits)
@@ -92,18 +104,31 @@ func caseOf(text string) Spelling {
 // extend adds a character to the layout.
 func (s *Spelling) extend(c byte) { s.Layout = 31*s.Layout + uint32(c) }
 
-func uuidSpelling(text string) (s Spelling, ok bool) {
-	const uuidDigits = 32
+func hexSpelling(text string) (s Spelling, digits int) {
 	s = caseOf(text)
-	digits := 0
 	for _, c := range []byte(text) {
-		if c != '-' && c != '{' && c != '}' {
+		if strings.IndexByte("-{}:. ", c) < 0 {
 			c = '0'
 			digits++
 		}
 		s.extend(c)
 	}
-	return s, digits == uuidDigits
+	return s, digits
+}
+
+// addressSpelling treats the mask of a single host, and the IPv6 prefix of an IPv4 address, as padding.
+func addressSpelling(text string) Spelling {
+	if address, err := netip.ParseAddr(text); err == nil && address.String() == text {
+		if address.Is4In6() {
+			return Spelling{Width: 1, Padded: true}
+		}
+		return Spelling{}
+	}
+	network, err := netip.ParsePrefix(text)
+	if err != nil || network.String() != text {
+		return Spelling{Ambiguous: true}
+	}
+	return Spelling{Width: 2, Padded: network.IsSingleIP()}
 }
 
 func timeSpelling(text string, precision int) (s Spelling) {

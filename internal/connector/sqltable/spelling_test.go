@@ -29,6 +29,14 @@ func TestSpellingsConflict(t *testing.T) {
 		}},
 		{IgnoreSpaces, []string{"a|bc", "é |bc"}, []string{"a|a ", "a |a  "}},
 		{IgnoreCase, []string{"a|é", "A|1"}, []string{"a|A", "é|É", "aB|Ab"}},
+		{ToIPAddress, []string{"10.0.0.1|2001:db8::1", "10.0.0.1|10.0.0.0/8", "10.0.0.1/32|10.0.0.0/8"}, []string{
+			"10.0.0.1|10.0.0.1/32", "::1|0::1", "::a|::A", "10.0.0.1|010.0.0.1", "10/8|10.0.0.0/8",
+			"10.0.0.1|::ffff:10.0.0.1", "::ffff:10.0.0.1|::ffff:a00:1", "::ffff:10.0.0.1|::ffff:10.0.0.1/128",
+		}},
+		{ToMACAddress, []string{"08:00:2b:01:02:03|08:00:2b:01:02:0a"}, []string{
+			"08:00:2b:01:02:03|08-00-2b-01-02-03", "08:00:2b:01:02:03|8:0:2b:1:2:3", "08002b010203|08002B010203",
+		}},
+		{ToUnknown, nil, []string{"1 day|24 hours"}},
 		{IgnoreAccents, []string{"a|b"}, []string{"a|A", "é|è"}},
 	} {
 		for want, pairs := range map[bool][]string{false: test.alike, true: test.equal} {

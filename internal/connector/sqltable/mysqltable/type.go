@@ -64,6 +64,10 @@ func (t *Type) conversion() sqltable.Conversion {
 		return sqltable.ToDate
 	case t.kind == tabledef.Timestamp, t.kind == tabledef.Duration:
 		return sqltable.ToTime
+	case t.Name == "inet4", t.Name == "inet6":
+		return sqltable.ToIPAddress
+	case t.kind == tabledef.Set:
+		return sqltable.ToUnknown
 	}
 	return sqltable.NoConversion
 }

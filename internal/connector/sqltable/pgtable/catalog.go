@@ -29,7 +29,7 @@ const typeMembers = `'Cast', format_type(base.outer_type, -1), 'DomainCast', for
 
 // DescribeTable selects the document that ParseTable reads, if the table $1 exists. Array dimensions are read from the
 // table $2, because CREATE TABLE LIKE does not copy them. An index is usable if ON CONFLICT can refer to it by its
-// columns. Partitions can have unique indexes of their own.
+// columns. Partitions can have unique indexes of their own. The column of a collation's locale varies by version.
 const DescribeTable = `
 select json_build_object('Mark', c.oid::text, 'Partitioned', c.relkind = 'p', 'Rules', c.relhasrules,
 	'Comment', obj_description(c.oid, 'pg_class'),
@@ -47,6 +47,8 @@ select json_build_object('Mark', c.oid::text, 'Partitioned', c.relkind = 'p', 'R
 				from pg_type b where b.oid = base.oid and b.typtype = 'e'),
 			'Rules', json_build_object(` + typeMembers + `, 'RejectsNull', a.attnotnull or base.not_null,
 				'Nondeterministic', (select not collisdeterministic from pg_collation l where l.oid = a.attcollation),
+				'Loose', (select not collisdeterministic and (to_jsonb(l) - 'collname')::text ~* 'shifted|-kn|numeric'
+					from pg_collation l where l.oid = a.attcollation),
 				'Dimensions', greatest(t.typndims,
 					(select attndims from pg_attribute where attrelid = to_regclass($2) and attname = a.attname)))
 			) order by a.attnum)
@@ -101,7 +103,7 @@ func ParseTable(name sqltable.Name, doc []byte) (*sqltable.Table, error) {
 		c.Document = c.Rules.is(document)
 		c.Number = c.Rules.is(integer, decimal)
 		c.Array = c.Rules.Arrays > 0
-		c.Conversion = c.Rules.conversion()
+		c.Conversion = c.Rules.conversion(c.Labels != nil)
 		c.Precision = c.Rules.precision()
 		c.Detail = c.Rules
 		t.Columns = append(t.Columns, &c.Column)

@@ -64,6 +64,8 @@ type Type struct {
 	RejectsNull bool
 	// Nondeterministic is set if the column's collation treats different strings as equal.
 	Nondeterministic bool
+	// Loose is set if that collation also ignores punctuation or leading zeros.
+	Loose bool
 
 	class class // of Base
 }
@@ -89,8 +91,10 @@ func (t *Type) Folds() bool {
 }
 
 // conversion returns the Conversion of a column. An integer column accepts only one spelling of a key.
-func (t *Type) conversion() sqltable.Conversion {
+func (t *Type) conversion(isEnum bool) sqltable.Conversion {
 	switch {
+	case t.Loose:
+		return sqltable.ToUnknown
 	case t.Nondeterministic:
 		return sqltable.IgnoreAccents
 	case t.Cast == "citext", strings.HasSuffix(t.Cast, ".citext"):
@@ -107,8 +111,14 @@ func (t *Type) conversion() sqltable.Conversion {
 		return sqltable.ToDate
 	case t.is(instant, zonedInstant, clock, zonedClock):
 		return sqltable.ToTime
+	case t.Cast == "inet", t.Cast == "cidr":
+		return sqltable.ToIPAddress
+	case t.Cast == "macaddr", t.Cast == "macaddr8":
+		return sqltable.ToMACAddress
+	case t.is(integer, document, varchar, identifierName, singleByte), t.Cast == "text", isEnum && t.Arrays == 0:
+		return sqltable.NoConversion
 	}
-	return sqltable.NoConversion
+	return sqltable.ToUnknown
 }
 
 // Scale returns the number of fractional digits to which a numeric or money column rounds, if it has a limit.

@@ -70,7 +70,8 @@ func TestMergedKeys(t *testing.T) {
 		}
 		if db.mariaDB {
 			uuid := sqlsinktest.KeyType{Type: "uuid", Alike: sqlsinktest.UpperUUIDs, Other: sqlsinktest.LowerUUIDs[0]}
-			types = append(types, uuid)
+			address := sqlsinktest.KeyType{Type: "inet6", Alike: []string{"::1", "2001:db8::1"}, Other: "0::1"}
+			types = append(types, uuid, address)
 		}
 		db.suite(t).CheckMergedKeys(types...)
 	})

@@ -102,5 +102,19 @@ func TestMergedKeys(t *testing.T) {
 		{Type: "char(3)", Alike: []string{"a  ", "abc"}, Other: "a"},
 		{Type: "citext", Alike: []string{"ann", "josé"}, Other: "Ann"},
 		{Type: "text collate folded", Alike: []string{"jose", "ann"}, Other: "josé"},
+		{Type: "inet", Alike: []string{"10.0.0.1", "10.0.0.0/8", "::1"}, Other: "10.0.0.1/32"},
+		{Type: "cidr", Alike: []string{"10.0.0.0/8", "10.0.0.1/32"}, Other: "10/8"},
+		{Type: "macaddr", Alike: []string{"08:00:2b:01:02:03", "08:00:2b:01:02:04"}, Other: "08002b010203"},
 	}...)
+	db.Exec("create type size as enum ('s', 'S')",
+		"create collation shifted (provider = icu, locale = 'und-u-ka-shifted', deterministic = false)",
+		"create domain words as text collate shifted")
+	for typ, keys := range map[string][]string{
+		"interval": {"1 day", "24 hours"}, "boolean": {"t", "yes"}, "words": {"a-b", "ab"},
+	} {
+		db.CheckKeyReport(typ, keys, true)
+	}
+	for _, typ := range []string{"size", "text", "varchar", "jsonb"} {
+		db.CheckKeyReport(typ, []string{"s", "S"}, false)
+	}
 }

@@ -144,6 +144,9 @@ var ignoredDifferences = map[sqltable.Conversion]string{
 	sqltable.IgnoreSpaces:  "trailing spaces",
 	sqltable.IgnoreCase:    "case",
 	sqltable.IgnoreAccents: "case, accents or trailing spaces",
+	sqltable.ToIPAddress:   "the notation of addresses or masks",
+	sqltable.ToMACAddress:  "case or separators",
+	sqltable.ToUnknown:     "ways that the sink cannot check for this type",
 }
 
 // MergedKeys implements subscription.KeyMerger.

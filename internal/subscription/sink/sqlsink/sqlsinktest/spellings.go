@@ -51,6 +51,23 @@ func (d *Database) CheckMergedKeys(types ...KeyType) {
 	}
 }
 
+// CheckKeyReport checks that a type of key column merges the keys and that a sink reports it, or neither.
+func (d *Database) CheckKeyReport(typ string, keys []string, merged bool) {
+	table := "keyed_" + typ
+	d.Exec("create table " + table + " (id " + typ + " primary key, v int)")
+	sink := d.Sink(keyedBy(table, `{"id": "key"}`))
+	w := NewWorker(d.T, sink, Lane(table))
+	for _, key := range keys {
+		w.Write(Event{"", key, `{"v": 1}`})
+	}
+	rows := len(keys)
+	if merged {
+		rows = 1
+	}
+	d.Expect("select count(*) from "+table, fmt.Sprint(rows))
+	d.expectMergedKeys(sink, typ, merged)
+}
+
 func testMergedKeys(t *testing.T, db *Database) {
 	mapping := keyedBy("orders", `{"id": "int(key)"}`)
 	seven := Event{"", "7", `{"v": 1}`}
