@@ -21,6 +21,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 	opts := retention.Options{
 		Policies: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.FeatureLevel() >= meta.FeatureRemovals },
 		Readers: find.PendingReaders, CarryCursor: holders.RewriteCheckpoint, IsOrphanedCursor: n.policies.IsOrphaned,
+		LoadHeartbeat: holders.LoadHeartbeat,
 		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: actions.CountPending,
 		Resources: group.Resource, OtherShard: n.engine.router.Shard, EraseEvery: n.config.EraseEvery,
 		AllowExpiry: func(ctx context.Context) error {

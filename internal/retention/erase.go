@@ -201,6 +201,7 @@ func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *eve
 	if err != nil || before == nil || before.Unmatched {
 		return false, 0, err
 	}
+	before.RowKeysIncomplete = w.lacksRowKeys(before)
 	end, tombstone := e.End, e.Offset
 	*e = *before
 	e.End, e.Offset, e.Removal = end, tombstone, 0
@@ -364,6 +365,7 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 		e.Reimport = before.Reimport
 	}
 	if before != nil {
+		before.RowKeysIncomplete = w.lacksRowKeys(before)
 		addRowKeys(&e, before.RowKeys...)
 		e.RowKeysIncomplete = e.RowKeysIncomplete || before.RowKeysIncomplete
 	}

@@ -78,27 +78,61 @@ func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearc
 // keyLinksFrom returns the lowest coverage.Record.KeyLinksFrom of the shard's current and former sources, by name.
 func (w *Worker) keyLinksFrom(ctx context.Context) (map[string]uint64, error) {
 	from := map[string]uint64{}
+	err := w.eachCoverage(ctx, coverage.SourceKey(""), func(sourceID string, r coverage.Record) error {
+		if r.KeyLinksFrom == 0 {
+			return nil
+		}
+		if outdated, err := w.wasRolledBack(ctx, sourceID); outdated || err != nil {
+			return err
+		}
+		from[r.Source] = min(r.KeyLinksFrom, cmp.Or(from[r.Source], r.KeyLinksFrom))
+		return nil
+	})
+	return from, err
+}
+
+// wasRolledBack reports whether a release without links has run a source since its last heartbeat. The source corrects
+// its record only when it connects, which a paused or deleted source does not.
+func (w *Worker) wasRolledBack(ctx context.Context, sourceID string) (bool, error) {
+	if w.LoadHeartbeat == nil {
+		return false, nil
+	}
+	h, err := w.LoadHeartbeat(ctx, w.Log, sourceID)
+	return h.Recorder != "" && h.Recorder != h.Writer, err
+}
+
+// eachCoverage calls visit for each coverage record whose key has a prefix, with the rest of that key.
+func (w *Worker) eachCoverage(ctx context.Context, prefix string, visit func(string, coverage.Record) error) error {
 	var after []byte
 	for {
-		prefix := []byte(coverage.SourceKey(""))
-		sources, more, err := w.Log.Streams([]byte(event.Tables), prefix, after, after != nil, streamsPerPage)
+		page, more, err := w.Log.Streams([]byte(event.Tables), []byte(prefix), after, after != nil, streamsPerPage)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		for _, stream := range sources {
+		for _, stream := range page {
 			r, err := loadCoverage(ctx, w.Log, string(stream.Key))
 			if err != nil {
-				return nil, err
+				return err
 			}
-			if r.KeyLinksFrom > 0 {
-				from[r.Source] = min(r.KeyLinksFrom, cmp.Or(from[r.Source], r.KeyLinksFrom))
+			if err := visit(string(stream.Key[len(prefix):]), r); err != nil {
+				return err
 			}
 			after = stream.Key
 		}
-		if !more || len(sources) == 0 {
-			return from, nil
+		if !more || len(page) == 0 {
+			return nil
 		}
 	}
+}
+
+// lacksRowKeys reports whether an earlier removal may have hidden key updates that its record does not name. Release 0.5
+// and earlier recorded neither the keys nor a cause.
+func (w *Worker) lacksRowKeys(before *event.Erasure) bool {
+	if before.RowKeysIncomplete || before.Cause != event.CauseUnknown || before.Event != "" {
+		return before.RowKeysIncomplete
+	}
+	definitions, _, err := w.Log.Streams([]byte(event.Tables), []byte(before.Topic+"/"), nil, false, 1)
+	return len(definitions) > 0 || err != nil
 }
 
 // addLinkedKeys adds the keys to which the stream has a link after an offset.

@@ -175,6 +175,64 @@ func TestKeyUpdatesOfEarlierRelease(t *testing.T) {
 	}
 }
 
+func TestEntityKeyUpdatesOfEarlierRelease(t *testing.T) {
+	x := newCapture(t)
+	x.commit(event.NewSystem("t", "old", event.Expect{}, &event.Event{ID: "imported", Type: "upsert"}, nil))
+	x.commit(x.change("old", "delete").With(x.change("ann", "upsert")))
+	x.commit(x.change("gone", "delete"))
+	x.commit(x.change("bob", "upsert"))
+	x.commit(x.change("bystander", "delete").With(x.change("bob", "upsert")))
+	x.upgrade()
+	x.expectReceipt(preview("ann"), false, "old")
+	x.expectReceipt(preview("old"), false, "ann")
+	x.expectReceipt(preview("gone"), false)
+	x.expectReceipt(preview("bob"), false)
+}
+
+// After a rollback, a source corrects its record only when it connects.
+func TestKeyUpdatesDuringRollback(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	heartbeat := coverage.Heartbeat{Writer: "current", Recorder: "current"}
+	x.w.LoadHeartbeat = func(context.Context, Log, string) (coverage.Heartbeat, error) { return heartbeat, nil }
+	x.commit(x.change("bystander", "RowDeleted").With(x.change("bob", "RowInserted")))
+	x.expectReceipt(preview("bob"), false)
+
+	x.links, heartbeat.Writer = false, "earlier"
+	x.updateKey("old", "ann")
+	x.expectReceipt(preview("ann"), false, "old")
+	x.upgrade()
+	heartbeat.Recorder = heartbeat.Writer
+	x.expectReceipt(preview("ann"), false, "old")
+}
+
+func TestRowRemovedByEarlierRelease(t *testing.T) {
+	for _, erased := range []bool{false, true} {
+		x := newCapture(t)
+		x.define("")
+		x.updateKey("old", "ann")
+		x.commit(x.change("bob", "RowInserted"))
+		earlier := event.Erasure{Topic: "t", Key: "ann", First: 1, End: 2, Requested: x.clock.Now()}
+		if erased {
+			earlier.Due = earlier.Requested
+		}
+		tombstone := event.NewErasureTombstone("t", "ann", newID(), event.Expect{}, x.clock.Now())
+		x.commit(tombstone.With(event.NewErasure(newID(), &earlier)))
+		x.round(time.Second)
+		x.upgrade()
+		for range 2 {
+			x.expectReceipt(eraseRequest{Key: "ann", Cause: event.CauseNamed}, true)
+			x.expectReceipt(eraseRequest{Key: "bob", Cause: event.CauseNamed}, false)
+			x.round(time.Second)
+		}
+	}
+}
+
+// define stores a definition of the table that has a key prefix.
+func (x *capture) define(prefix string) {
+	x.put(event.Tables, "t/"+prefix, newID(), 1, nil)
+}
+
 // streamsOnlyLog fails the reads that include other streams' events.
 type streamsOnlyLog struct{ Log }
 

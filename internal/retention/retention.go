@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/shard"
 )
@@ -49,6 +50,8 @@ type Options struct {
 	// reports whether the stream's owner no longer exists.
 	CarryCursor      func(ctx context.Context, log Log, key string) error
 	IsOrphanedCursor func(key string) bool
+	// LoadHeartbeat returns the heartbeat in a source's checkpoint. It may be nil.
+	LoadHeartbeat func(ctx context.Context, log Log, sourceID string) (coverage.Heartbeat, error)
 	// DroppedTopics returns the deleted topics that still have events, and the shards that have them.
 	// TopicClosed records that a shard has none left.
 	DroppedTopics func() map[string][]uint32

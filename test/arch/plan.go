@@ -236,7 +236,7 @@ var plan = map[string][]string{
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {"internal/event/fallback", "internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/event/logscan", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"},
 	// holders finds the features that need, or have copies of, the events to delete.
-	"internal/retention/holders": {"internal/subscription/rowscope", "internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
+	"internal/retention/holders": {"internal/event/coverage", "internal/subscription/rowscope", "internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
 
 	// contract tests
 	"internal/gateway/gatewaytest": {"internal/authz", "internal/router", "internal/gateway", "internal/event"},

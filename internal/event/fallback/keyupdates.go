@@ -19,16 +19,30 @@ const (
 	rowInserted = "RowInserted"
 	rowUpdated  = "RowUpdated"
 	rowDeleted  = "RowDeleted"
+	// These are the types of a row that is captured as a Committed entity.
+	entityUpsert = "upsert"
+	entityDelete = "delete"
 	// shortStreamEvents is the number of a stream's events that are examined even after the deadline.
 	shortStreamEvents = 256
 	// maxOutsideCommit is the number of events that a search for an ID examines beyond a commit.
 	maxOutsideCommit = 64
 )
 
-var rowTypes = [][]byte{[]byte(rowRead), []byte(rowInserted), []byte(rowUpdated), []byte(rowDeleted)}
+var rowTypes = [][]byte{
+	[]byte(rowRead), []byte(rowInserted), []byte(rowUpdated), []byte(rowDeleted),
+	[]byte(entityUpsert), []byte(entityDelete),
+}
+
+// counterparts maps the type of each event of a key update to that of the other.
+var counterparts = map[string]string{
+	rowDeleted: rowInserted, rowInserted: rowDeleted, entityDelete: entityUpsert, entityUpsert: entityDelete,
+}
 
 // sourceEventID matches the IDs that a source generates, and captures the writer's prefix and the counter.
 var sourceEventID = regexp.MustCompile(`^([a-z2-7]{13}-)([0-9a-z]{1,12})$`)
+
+// IsSourceEventID reports whether an ID has the form of those that a source generates.
+func IsSourceEventID(id []byte) bool { return sourceEventID.Match(id) }
 
 // KeyUpdates finds the key updates that have no links. Each is a deletion and an insertion in one commit, with
 // consecutive IDs and the same time. Changes to two unrelated rows can look the same.
@@ -62,7 +76,12 @@ func (k *KeyUpdates) isNeeded(ctx context.Context, stream event.ReadSpec) (bool,
 		if err != nil {
 			return false, err
 		}
-		if slices.ContainsFunc(rowTypes, func(typ []byte) bool { return bytes.Equal(typ, e.Type) }) {
+		isRow := slices.ContainsFunc(rowTypes, func(typ []byte) bool { return bytes.Equal(typ, e.Type) })
+		switch {
+		case !isRow || !IsSourceEventID(e.ID): // imported entities can precede the captured ones
+		case k.isUnlinked(e):
+			return true, nil
+		default:
 			return k.startsUnlinked()
 		}
 	}
@@ -84,6 +103,7 @@ func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (
 	}
 	complete = true
 	var examined, revision uint64
+	exists := false
 	for e, err := range logscan.Events(ctx, k.read, spec) {
 		examined++
 		if err != nil || examined > shortStreamEvents && isLate() {
@@ -93,7 +113,9 @@ func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (
 			complete = false
 		}
 		revision = e.Revision
-		if string(e.Type) != rowInserted && string(e.Type) != rowDeleted || !k.isUnlinked(e) {
+		isUpdate := exists && string(e.Type) == entityUpsert
+		exists = string(e.Type) == entityUpsert
+		if counterparts[string(e.Type)] == "" || isUpdate || !k.isUnlinked(e) {
 			continue
 		}
 		if isLate() {
@@ -110,17 +132,22 @@ func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (
 
 // startsRow reports whether the events that precede e in its stream, if any, belong to another row.
 func startsRow(e *logscan.Event) bool {
-	return string(e.Type) == rowInserted || string(e.Type) == event.Tombstone || e.Begins && string(e.Type) == rowRead
+	typ := string(e.Type)
+	return typ == rowInserted || typ == event.Tombstone || e.Begins && (typ == rowRead || typ == entityUpsert)
 }
 
 // otherEvent returns the event that forms a key update with an insertion or a deletion, or nil.
 func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) (other *eventwire.Recorded, certain bool) {
+	own, err := e.Decode()
+	if err != nil || own.Time.IsZero() { // the events of a snapshot have no time
+		return nil, err == nil
+	}
 	parts := sourceEventID.FindSubmatch(e.ID)
 	counter, _ := strconv.ParseUint(string(parts[2]), 36, 64) // twelve digits fit
-	isInsertion := string(e.Type) == rowInserted
-	wanted, next := rowInserted, counter+1
+	isInsertion := own.Type == rowInserted || own.Type == entityUpsert
+	next := counter + 1
 	if isInsertion {
-		wanted, next = rowDeleted, counter-1
+		next = counter - 1
 	}
 	id := string(parts[1]) + strconv.FormatUint(next, 36)
 	found, before, err := k.findID(ctx, e, []byte(id), isInsertion)
@@ -131,11 +158,7 @@ func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) (other *e
 		// If a deletion has been removed, so have the earlier events of its stream. An insertion has later ones.
 		return nil, isInsertion || k.removed.Offset <= before
 	}
-	own, err := e.Decode()
-	if err != nil {
-		return nil, false
-	}
-	if found.Type != wanted || found.Topic != own.Topic || !found.Time.Equal(own.Time) {
+	if found.Type != counterparts[own.Type] || found.Topic != own.Topic || !found.Time.Equal(own.Time) {
 		return nil, true
 	}
 	return found, true

@@ -9,6 +9,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
@@ -23,6 +24,11 @@ func RewriteCheckpoint(ctx context.Context, log retention.Log, key string) error
 		return source.RewriteCheckpoint(ctx, log, key)
 	}
 	return runner.RewriteCheckpoint(ctx, log, key)
+}
+
+// LoadHeartbeat implements retention.Options.LoadHeartbeat.
+func LoadHeartbeat(ctx context.Context, log retention.Log, sourceID string) (coverage.Heartbeat, error) {
+	return source.LoadHeartbeat(ctx, log, sourceID)
 }
 
 // derivedTopicHold is how long retention waits for a derived topic to read an event.
