@@ -16,7 +16,7 @@ import (
 )
 
 // A removal records the other keys of a captured row before it hides the events. They come from event.KeyLinks or, for
-// the events of earlier releases, from package fallback.
+// the events of earlier releases, from package fallback. snapshotrows.go covers the updates that a source has missed.
 
 const (
 	// maxRowKeys limits event.Erasure.RowKeys.
@@ -32,6 +32,7 @@ type keySearch struct {
 
 	once     sync.Once
 	removed  event.TopicRemoval
+	first    firstSnapshot
 	unlinked *fallback.KeyUpdates
 	err      error
 }
@@ -54,19 +55,25 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 		e.RowKeysIncomplete = true
 		return
 	}
+	if changed, err := w.changedByLaterSnapshot(ctx, e.Topic, e.Key, s.first); changed || err != nil {
+		e.RowKeysIncomplete = true
+	}
 	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
 	keys, complete := s.unlinked.Find(ctx, e.Key, isLate)
 	addRowKeys(e, keys...)
 	e.RowKeysIncomplete = e.RowKeysIncomplete || !complete
 }
 
-// prepareKeySearch sets s.removed and s.unlinked.
+// prepareKeySearch sets s.removed, s.first and s.unlinked.
 func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearch) error {
 	all, _, err := w.Shard.RemovedTopics()
 	if err != nil {
 		return err
 	}
 	s.removed = (&ShardLosses{Topics: all}).Topic(topic)
+	if s.first, err = w.loadFirstSnapshot(ctx, s.removed); err != nil {
+		return err
+	}
 	linkedFrom, err := w.keyLinksFrom(ctx)
 	if err != nil {
 		return err
