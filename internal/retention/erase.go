@@ -119,6 +119,9 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 			return e, 0, err
 		}
 		w.findRowKeys(ctx, &e, q.keySearch)
+		if floor > 0 && len(e.RowKeys) == 0 && w.mayBeCaptured(q.Topic) {
+			e.RowKeysIncomplete = true // the links may have been deleted with the events
+		}
 		e.End = floor + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
 	default:

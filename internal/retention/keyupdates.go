@@ -138,7 +138,12 @@ func (w *Worker) lacksRowKeys(before *event.Erasure) bool {
 	if before.RowKeysIncomplete || before.Cause != event.CauseUnknown || before.Event != "" {
 		return before.RowKeysIncomplete
 	}
-	definitions, _, err := w.Log.Streams([]byte(event.Tables), []byte(before.Topic+"/"), nil, false, 1)
+	return w.mayBeCaptured(before.Topic)
+}
+
+// mayBeCaptured reports whether a topic has a table definition, or whether that cannot be determined.
+func (w *Worker) mayBeCaptured(topic string) bool {
+	definitions, _, err := w.Log.Streams([]byte(event.Tables), []byte(topic+"/"), nil, false, 1)
 	return len(definitions) > 0 || err != nil
 }
 

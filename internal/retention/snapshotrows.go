@@ -14,7 +14,8 @@ import (
 )
 
 // If a source has missed the update of a key, the next snapshot finds one row and deletes another. Nothing links the
-// two, so a receipt can only warn about every row that a snapshot other than the table's first has found or deleted.
+// two, so a receipt can only warn about every row that a snapshot other than the table's first has found or deleted,
+// or may have found, because the event with which the row appeared is gone.
 
 const (
 	// maxSnapshotSearch limits the events that are examined in a stream, and in the topic after the row's appearance.
@@ -31,12 +32,15 @@ type firstSnapshot struct {
 	allRows bool
 	// takeover is the first recorded time at which a source continued an earlier capture of the table, or 0.
 	takeover int64
+	// isRepeated is set if another snapshot has followed it.
+	isRepeated bool
 }
 
 // loadFirstSnapshot reads the records of the topic that has lost the given events.
 func (w *Worker) loadFirstSnapshot(ctx context.Context, removed event.TopicRemoval) (first firstSnapshot, _ error) {
 	err := w.eachCoverage(ctx, coverage.CaptureKey(removed.Topic, ""), func(_ string, r coverage.Record) error {
 		i := slices.IndexFunc(r.Spans, func(s coverage.Span) bool { return s.Reason == coverage.Initial })
+		first.isRepeated = first.isRepeated || hasLaterSnapshot(r, removed.DeletedUpTo)
 		switch {
 		case i < 0:
 			if removed.DeletedUpTo == 0 && (first.takeover == 0 || r.Since < first.takeover) {
@@ -53,7 +57,23 @@ func (w *Worker) loadFirstSnapshot(ctx context.Context, removed event.TopicRemov
 	return first, err
 }
 
-// changedByLaterSnapshot reports whether a snapshot other than the table's first has found or deleted a stream's row.
+// hasLaterSnapshot reports whether a record shows a snapshot other than the table's first, after an offset.
+func hasLaterSnapshot(r coverage.Record, after uint64) bool {
+	firstEnd := after + 1
+	for _, s := range r.Spans {
+		switch {
+		case s.Reason == coverage.Initial && s.IsOpen():
+			return false
+		case s.Reason == coverage.Initial:
+			firstEnd = max(firstEnd, s.UntilOffset)
+		case s.Reason == coverage.Snapshot && (s.IsOpen() || s.UntilOffset > after):
+			return true
+		}
+	}
+	return r.SnapshotAfter >= firstEnd
+}
+
+// changedByLaterSnapshot reports whether a snapshot other than the table's first may have found or deleted a row.
 func (w *Worker) changedByLaterSnapshot(ctx context.Context, topic, key string, first firstSnapshot) (bool, error) {
 	spec := streamSpec(topic, key)
 	spec.Stale, spec.Limit = true, maxSnapshotSearch
@@ -63,7 +83,10 @@ func (w *Worker) changedByLaterSnapshot(ctx context.Context, topic, key string, 
 			return err == nil, err
 		}
 		appears := deleted || e.Revision == 1 || e.Begins
+		originUnknown := examined == 0 && (!appears || lacksInsertion(e))
 		switch {
+		case originUnknown && (first.isRepeated || isSnapshotRead(e)):
+			return true, nil
 		case !appears:
 		case isSnapshotRead(e):
 			if later, err := w.isInLaterSnapshot(ctx, e, first); later || err != nil {

@@ -30,6 +30,17 @@ func (x *capture) endInitial(others ...coverage.Span) {
 	x.recordCapture(append(others, initial)...)
 }
 
+// recordResync records that the source starts another snapshot.
+func (x *capture) recordResync() {
+	key := coverage.CaptureKey("t", "id")
+	r, err := loadCoverage(x.t.Context(), x.w.Log, key)
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	r.Add(coverage.Span{Reason: coverage.Snapshot, From: x.clock.Now().UnixNano()})
+	x.commit(coverage.NewCommit(key, r))
+}
+
 func (x *capture) recordCapture(spans ...coverage.Span) {
 	r := coverage.Record{Source: "shop", Since: x.clock.Now().UnixNano(), Spans: spans}
 	x.commit(coverage.NewCommit(coverage.CaptureKey("t", "id"), r))
@@ -106,6 +117,50 @@ func TestSnapshotsOfTablesThatShareATopic(t *testing.T) {
 
 	x.compact("b/bob")
 	x.clock.Advance(time.Second)
-	x.expectWarnings(false, "a/bob", "b/bob", "b/zoe")
-	x.expectWarnings(true, "b/old")
+	x.expectWarnings(false, "a/bob", "b/bob")
+	x.expectWarnings(true, "b/old", "b/zoe")
+}
+
+func TestRowWhoseAppearanceIsGone(t *testing.T) {
+	for _, resync := range []bool{false, true} {
+		x := newCapture(t)
+		x.upgrade()
+		x.snapshot("RowRead", "bob", "carl", "dora")
+		x.endInitial()
+		if resync {
+			x.recordResync()
+			x.snapshot("RowRead", "ann", "carl")
+		} else {
+			x.commit(x.change("ann", "RowInserted"))
+		}
+		x.compact("ann")
+		x.commit(x.change("eve", "RowInserted"))
+		x.expectWarnings(resync, "ann")
+		x.expectWarnings(false, "eve", "dora")
+	}
+}
+
+// A row that a snapshot has read again shows that there was more than one, even without a record.
+func TestRereadRowWhoseAppearanceIsGone(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	x.snapshot("RowRead", "ann", "bob")
+	x.snapshot("RowRead", "ann")
+	x.compact("bob")
+	x.expectWarnings(true, "ann")
+}
+
+func TestRowWithoutEvents(t *testing.T) {
+	for _, captured := range []bool{false, true} {
+		x := newCapture(t)
+		x.upgrade()
+		if captured {
+			x.define("")
+		}
+		x.commit(x.change("ann", "RowInserted"))
+		x.w.Rules["t"] = Policy{Age: day}
+		x.w.IsOrphanedCursor = func(string) bool { return true }
+		x.expire()
+		x.expectWarnings(captured, "ann")
+	}
 }
