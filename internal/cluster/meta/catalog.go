@@ -19,6 +19,9 @@ import (
 type catalog struct {
 	// enforcedByDefault is Options.AccessEnforced: access control is enforced until its mode is set explicitly.
 	enforcedByDefault bool
+	// ownReplica and ownLevel are Options.Replica and Options.Feature.
+	ownReplica uint64
+	ownLevel   uint32
 
 	state atomic.Pointer[state]
 
@@ -261,5 +264,14 @@ func (c *catalog) SupportedFeatureLevel() uint32 {
 	if len(members) == 0 {
 		return 0
 	}
-	return slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(a.Feature, b.Feature) }).Feature
+	return c.levelOf(slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(c.levelOf(a), c.levelOf(b)) }))
+}
+
+// levelOf returns the highest feature level that a member supports. After an upgrade, this node's registration is
+// briefly outdated.
+func (c *catalog) levelOf(m Member) uint32 {
+	if m.Replica == c.ownReplica {
+		return max(m.Feature, c.ownLevel)
+	}
+	return m.Feature
 }

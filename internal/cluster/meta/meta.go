@@ -16,6 +16,8 @@ type Options struct {
 	FS      vfs.FS
 	Dir     string
 	Replica uint64
+	// Feature is the highest feature level that this node supports.
+	Feature uint32
 	// Voters and RecordReplica are as in shard.Options.
 	Voters        []uint64
 	RecordReplica func() error
@@ -73,7 +75,7 @@ func Open(o Options) (*Meta, error) {
 
 // openIdle opens the directory and loads the state, but starts no goroutine.
 func openIdle(o Options) (*Meta, error) {
-	m := &Meta{catalog: catalog{enforcedByDefault: o.AccessEnforced}, o: o}
+	m := &Meta{catalog: catalog{enforcedByDefault: o.AccessEnforced, ownReplica: o.Replica, ownLevel: o.Feature}, o: o}
 	var err error
 	if m.raftNode, err = openRaftNode(o, &m.catalog); err != nil {
 		return nil, err
