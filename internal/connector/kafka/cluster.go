@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,6 +28,8 @@ type Cluster struct {
 	tls           *tls.Config
 	aws           awsCache
 	logins        *login.Registry
+	// unconfirmed maps each ID that was passed to TakeOver to its *unconfirmed, which outlives the ID's Producers.
+	unconfirmed sync.Map
 
 	simulated func(Role) (Client, error)
 }

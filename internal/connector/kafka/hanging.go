@@ -1,85 +1,128 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
+	"math"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
-// markerTimeout is the time after a commit by which the brokers should have written its end markers.
+// markerTimeout is the time after the end of a transaction by which the brokers should have written its markers.
 const markerTimeout = 5 * time.Second
 
-// unconfirmed holds each partition's last committed transaction until its end marker is known to exist.
-type unconfirmed struct {
-	mu   sync.Mutex
-	last map[Partition]committedTransaction
-}
-
-type committedTransaction struct {
-	firstOffset int64
-	committedAt time.Time
-}
-
-// add records a transaction. Its marker also ends any earlier transaction in the same partition.
-func (u *unconfirmed) add(records []*kgo.Record, now time.Time) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.last == nil {
-		u.last = map[Partition]committedTransaction{}
-	}
-	for _, r := range slices.Backward(records) {
-		u.last[Partition{r.Topic, r.Partition}] = committedTransaction{r.Offset, now}
-	}
-}
-
-// committedBefore returns the transactions that were committed before the given time.
-func (u *unconfirmed) committedBefore(limit time.Time) map[Partition]committedTransaction {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	found := maps.Clone(u.last)
-	maps.DeleteFunc(found, func(_ Partition, t committedTransaction) bool { return t.committedAt.After(limit) })
-	return found
-}
-
-// confirm deletes a partition's transaction if it is below the last stable offset.
-func (u *unconfirmed) confirm(p Partition, stable int64) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.last[p].firstOffset < stable {
-		delete(u.last, p)
-	}
-}
-
-// Hanging reports whether a transaction that p has committed still blocks the readers of a partition. Kafka 4.4 does
-// not write an end marker to a partition that has no leader at the time, for example after a crash. Acquiring the ID
-// again ends such a transaction.
+// Hanging reports whether a transaction of p's ID may lack its end marker, or may have been ended by the marker of
+// another transaction. The caller should then acquire the ID again.
 //
 // Hanging returns false for a partition that it cannot query, and queries it again in the next call. It may be called
 // concurrently with the other methods.
 func (p *Producer) Hanging(ctx context.Context) bool {
-	overdue := p.unconfirmed.committedBefore(time.Now().Add(-markerTimeout))
-	if len(overdue) == 0 {
-		return false
-	}
-	hanging := false
-	for partition, stable := range p.stableOffsets(ctx, slices.Collect(maps.Keys(overdue))) {
-		// The last stable offset is the first offset of the oldest open transaction.
-		hanging = hanging || stable == overdue[partition].firstOffset
-		p.unconfirmed.confirm(partition, stable)
-	}
-	return hanging
+	due := time.Now().Add(-markerTimeout) // taken first, because a transaction may end during the query
+	stable, _ := p.confirm(ctx, p.client, nil)
+	found := p.unconfirmed.find(stable, func(one part, blocking bool) bool {
+		return blocking && !one.endedAt.IsZero() && !one.endedAt.After(due)
+	})
+	return len(found) > 0 || p.unconfirmed.isOverridden()
 }
 
-// stableOffsets returns the last stable offsets of those partitions whose leaders respond.
-func (p *Producer) stableOffsets(ctx context.Context, partitions []Partition) map[Partition]int64 {
-	const readCommitted, latest = 1, -1
+// awaitMarkers waits until the earlier transactions have ended, so that they cannot take the outcome of the next one.
+//
+// Another producer's older transaction hides whether they have. That is the usual state of a shared partition, so
+// awaitMarkers waits for a hidden transaction only if p has aborted it.
+func (p *Producer) awaitMarkers() error {
+	return poll(context.Background(), func(ctx context.Context) error {
+		stable, err := p.confirm(ctx, p.client, nil)
+		found := p.unconfirmed.find(stable, func(one part, blocking bool) bool {
+			return one.exact && (blocking || one.transaction == p.aborted)
+		})
+		if len(found) == 0 {
+			return err
+		}
+		at := slices.MinFunc(slices.Collect(maps.Keys(found)), Partition.compare)
+		return fmt.Errorf("an open transaction blocks partition %d of topic %s at offset %d; "+
+			"if this persists, find it with `kafka-transactions.sh find-hanging`", at.Number, at.Topic, stable[at])
+	})
+}
+
+// confirm forgets the transactions that have ended. It returns the last stable offsets of their partitions and of the
+// given ones, and an error if any is missing.
+func (p *Producer) confirm(ctx context.Context, client Client, more []Partition) (map[Partition]int64, error) {
+	all := append(p.unconfirmed.partitions(), more...)
+	slices.SortFunc(all, Partition.compare)
+	stable, err := endOffsets(ctx, client, slices.Compact(all), readCommitted)
+	// If the last stable offset is the end of the partition, nothing is open. The topic may have been recreated.
+	suspects := p.unconfirmed.find(stable, func(one part, blocking bool) bool { return blocking && one.exact })
+	ends, _ := endOffsets(ctx, client, slices.SortedFunc(maps.Keys(suspects), Partition.compare), readUncommitted)
+	p.unconfirmed.confirm(func(at Partition, one part) bool {
+		end, known := ends[at]
+		return one.start < stable[at] || known && one == suspects[at] && end <= one.start
+	})
+	return stable, err
+}
+
+// poll repeats check until it succeeds, for at most markerTimeout. It returns the last error that check reported in time.
+func poll(ctx context.Context, check func(context.Context) error) (last error) {
+	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+	defer cancel()
+	backoff := retry.Backoff{Min: time.Millisecond, Max: 250 * time.Millisecond}
+	for {
+		err := check(ctx)
+		if err == nil || errors.Is(err, kgo.ErrClientClosed) {
+			return err
+		}
+		if last == nil || ctx.Err() == nil {
+			last = err
+		}
+		if backoff.Wait(ctx) != nil {
+			return last
+		}
+	}
+}
+
+// planMarkers returns the markers that a takeover must write; see unconfirmed.plan. It fails if a partition has no
+// leader, because its marker would be lost, and the coordinator would have forgotten the outcome.
+func (p *Producer) planMarkers(
+	ctx context.Context, m *marker, written []Partition,
+) (committed bool, plan map[bool][]Partition, err error) {
+	var stable map[Partition]int64
+	err = poll(ctx, func(ctx context.Context) (err error) {
+		stable, err = p.confirm(ctx, m, written)
+		return err
+	})
+	if err == nil {
+		committed, err = wasCommitted(ctx, m, p.id)
+	}
+	if err != nil {
+		return false, nil, err
+	}
+	plan, err = p.unconfirmed.plan(written, stable, committed)
+	return committed, plan, err
+}
+
+// unreadable stands for the last stable offset of a partition that was deleted, or that the user may no longer access.
+// It is beyond every transaction.
+const unreadable = math.MaxInt64
+
+// The isolation levels of a request. The end offset for readCommitted is the last stable offset.
+const readUncommitted, readCommitted = 0, 1
+
+// endOffsets returns the end offsets of those partitions whose leaders respond, and an error if any does not.
+func endOffsets(ctx context.Context, client Client, partitions []Partition, isolation int8) (map[Partition]int64, error) {
+	if len(partitions) == 0 {
+		return nil, nil
+	}
+	const latest = -1
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = readCommitted
+	req.IsolationLevel = isolation
 	for _, one := range partitions {
 		partition := kmsg.NewListOffsetsRequestTopicPartition()
 		partition.Partition, partition.Timestamp = one.Number, latest
@@ -87,17 +130,39 @@ func (p *Producer) stableOffsets(ctx context.Context, partitions []Partition) ma
 		topic.Topic, topic.Partitions = one.Topic, []kmsg.ListOffsetsRequestTopicPartition{partition}
 		req.Topics = append(req.Topics, topic) // the library regroups the partitions by leader and topic
 	}
-	resp, _ := req.RequestWith(ctx, p.client) // an error can accompany the responses of other leaders
-	if resp == nil {
-		return nil
-	}
+	resp, failed := req.RequestWith(ctx, client) // an error can accompany the responses of other leaders
 	offsets := map[Partition]int64{}
-	for _, topic := range resp.Topics {
+	for _, topic := range cmp.Or(resp, &kmsg.ListOffsetsResponse{}).Topics {
 		for _, one := range topic.Partitions {
 			if one.ErrorCode == 0 {
 				offsets[Partition{topic.Topic, one.Partition}] = one.Offset
 			}
+			failed = cmp.Or(failed, kerr.ErrorForCode(one.ErrorCode))
 		}
 	}
-	return offsets
+	for _, one := range partitions {
+		if _, found := offsets[one]; found {
+			continue
+		}
+		if !isUnreadable(ctx, client, one) {
+			return offsets, fmt.Errorf("cannot verify that the transactions in partition %d of topic %s have ended: %w",
+				one.Number, one.Topic, cmp.Or(failed, error(kerr.LeaderNotAvailable)))
+		}
+		offsets[one] = unreadable
+	}
+	return offsets, nil
+}
+
+// isUnreadable reports whether the brokers state that a partition does not exist or may not be accessed.
+func isUnreadable(ctx context.Context, client Client, p Partition) bool {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &p.Topic}}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil || len(resp.Topics) != 1 {
+		return false
+	}
+	if err = kerr.ErrorForCode(resp.Topics[0].ErrorCode); err == nil {
+		return int(p.Number) >= len(resp.Topics[0].Partitions)
+	}
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.TopicAuthorizationFailed)
 }

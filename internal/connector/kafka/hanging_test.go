@@ -10,16 +10,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stableOffsetClient answers each request with one result for partition 0 of topic t.
+// stableOffsetClient reports one last stable offset for partition 0 of topic t, which ends at offset 10.
 type stableOffsetClient struct {
 	Client
 	result   kmsg.ListOffsetsResponseTopicPartition
 	requests int
 }
 
-func (c *stableOffsetClient) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
-	c.requests++
-	topic := kmsg.ListOffsetsResponseTopic{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{c.result}}
+func (c *stableOffsetClient) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if _, is := req.(*kmsg.MetadataRequest); is {
+		topic := kmsg.MetadataResponseTopic{Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)}
+		if c.result.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+			topic = kmsg.MetadataResponseTopic{ErrorCode: c.result.ErrorCode}
+		}
+		return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}, nil
+	}
+	result := c.result
+	if req.(*kmsg.ListOffsetsRequest).IsolationLevel == readCommitted {
+		c.requests++
+	} else {
+		result.Offset = 10
+	}
+	topic := kmsg.ListOffsetsResponseTopic{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{result}}
 	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{topic}}, nil
 }
 
@@ -33,14 +45,18 @@ func TestHanging(t *testing.T) {
 	}{
 		"the marker is missing":           {markerTimeout, result{Offset: 7}, true, 2},
 		"the marker is written":           {markerTimeout, result{Offset: 10}, false, 1},
-		"the marker is not due":           {-time.Hour, result{Offset: 7}, false, 0},
+		"the marker is not due":           {-time.Hour, result{Offset: 7}, false, 2},
+		"the topic is deleted":            {markerTimeout, result{ErrorCode: kerr.UnknownTopicOrPartition.Code}, false, 1},
 		"an earlier transaction is open":  {markerTimeout, result{Offset: 3}, false, 2},
 		"the partition has no leader yet": {markerTimeout, result{Offset: 7, ErrorCode: kerr.LeaderNotAvailable.Code}, false, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := &stableOffsetClient{result: c.result}
-			p := &Producer{client: client}
-			p.unconfirmed.add([]*kgo.Record{{Topic: "t", Offset: 7}, {Topic: "t", Offset: 8}}, time.Now().Add(-c.age))
+			p := &Producer{client: client, unconfirmed: &unconfirmed{}}
+			written := kgo.ProduceResults{
+				{Record: &kgo.Record{Topic: "t", Offset: 7}}, {Record: &kgo.Record{Topic: "t", Offset: 8}},
+			}
+			p.unconfirmed.add(&transaction{true, time.Now().Add(-c.age)}, written)
 			for range 2 {
 				if got := p.Hanging(t.Context()); got != c.hanging {
 					t.Errorf("Hanging returned %t, want %t", got, c.hanging)

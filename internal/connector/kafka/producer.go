@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,10 @@ type Partition struct {
 	Number int32
 }
 
+func (p Partition) compare(other Partition) int {
+	return cmp.Or(cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Number, other.Number))
+}
+
 // Mark identifies the marker that a Producer wrote when it acquired its ID: the end of an empty transaction. A reader
 // that has reached it has seen everything that earlier owners of the ID wrote, and knows that they are fenced.
 type Mark struct {
@@ -63,7 +68,8 @@ type Producer struct {
 	expired bool
 	current Mark // the producer ID and epoch after the last transaction
 
-	unconfirmed unconfirmed
+	unconfirmed *unconfirmed
+	aborted     *transaction // the last transaction that this Producer has aborted, or nil
 }
 
 // errIDExpired prevents the library from silently reinitializing the ID, because the next records may be based on a
@@ -79,10 +85,12 @@ func (p *Producer) identity() (Mark, error) {
 	return Mark{id, epoch}, err
 }
 
-// begin starts a transaction, provided that the producer ID and epoch are unchanged.
+// begin starts a transaction, provided that the earlier ones have ended and the producer ID and epoch are unchanged.
 func (p *Producer) begin() error {
-	err := p.client.BeginTransaction()
-	if err != nil {
+	if err := p.awaitMarkers(); err != nil {
+		return err
+	}
+	if err := p.client.BeginTransaction(); err != nil {
 		return err
 	}
 	now, err := p.identity()
@@ -110,9 +118,9 @@ func (c *Cluster) Acquire(ctx context.Context, id string, marked []Partition, op
 }
 
 // TakeOver is like Acquire for transactions that must be atomic across partitions. written must list every partition
-// that the last transaction may have written to. Kafka 4.4 does not write its end marker to partitions that have no
-// leader at the time, for example after a crash. TakeOver ends it there as its coordinator decided, so that it does not
-// inherit the outcome of the next transaction.
+// that the last transaction may have written to. Kafka can lose that transaction's end markers, so TakeOver ends it there
+// as its coordinator decided. It also ends the unconfirmed transactions that this Cluster has written under the ID, each
+// with its own outcome.
 func (c *Cluster) TakeOver(ctx context.Context, id string, written []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
 	return c.acquire(ctx, id, written, true, options)
 }
@@ -120,7 +128,7 @@ func (c *Cluster) TakeOver(ctx context.Context, id string, written []Partition, 
 func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, atomicOutcome bool, options []kgo.Opt) (*Producer, Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, initTimeout)
 	defer cancel()
-	p := &Producer{id: id}
+	p := &Producer{id: id, unconfirmed: &unconfirmed{}}
 	client, err := c.connect(Role{ID: id, Lost: p.onNoResponse}, append([]kgo.Opt{
 		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(linger), kgo.WithHooks(noResponseHook(p.onNoResponse)),
 		kgo.ProducerBatchMaxBytes(maxBatch), kgo.UnknownTopicRetries(2),
@@ -135,9 +143,11 @@ func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, at
 		return nil, Mark{}, err
 	}
 	defer m.Close()
-	commit := false
+	commit, plan := false, map[bool][]Partition{false: marked}
 	if atomicOutcome {
-		commit, err = wasCommitted(ctx, m, id)
+		known, _ := c.unconfirmed.LoadOrStore(id, p.unconfirmed)
+		p.unconfirmed = known.(*unconfirmed)
+		commit, plan, err = p.planMarkers(ctx, m, marked)
 	}
 	if err == nil {
 		p.current.ProducerID, p.current.Epoch, err = client.ProducerID(ctx)
@@ -145,7 +155,13 @@ func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, at
 	if err == nil { // the coordinator has now forgotten the last transaction's outcome
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
 		defer cancel()
-		err = m.mark(ctx, p.current, commit, marked)
+		// The coordinator's outcome comes first, because another process would repeat whichever was written last.
+		if err = m.mark(ctx, p.current, commit, plan[commit]); err == nil {
+			err = m.mark(ctx, p.current, !commit, plan[!commit])
+		}
+	}
+	if err == nil {
+		err = p.awaitMarkers()
 	}
 	if err != nil {
 		client.Close()
@@ -267,8 +283,11 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 		p.expired = true
 		return err
 	}
-	err := p.produce(records)
+	t := &transaction{}
+	err := p.produce(t, records)
 	if err != nil || p.lost.Load() {
+		p.aborted = t
+		defer p.unconfirmed.end(t, false)
 		if p.lost.Load() || !isRecordError(err) || p.end(kgo.TryAbort) != nil {
 			p.expired = true // the next owner of the ID aborts the transaction
 		}
@@ -288,12 +307,12 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 		p.expired = true
 		return ErrOutcomeUnknown
 	}
-	p.unconfirmed.add(records, time.Now())
+	p.unconfirmed.end(t, true)
 	return nil
 }
 
 // produce sends records and waits for their acknowledgment.
-func (p *Producer) produce(records []*kgo.Record) error {
+func (p *Producer) produce(t *transaction, records []*kgo.Record) error {
 	for len(records) > 0 {
 		n, size := 1, sizeOf(records[0])
 		for ; n < len(records); n++ {
@@ -301,7 +320,9 @@ func (p *Producer) produce(records []*kgo.Record) error {
 				break
 			}
 		}
-		if err := p.client.ProduceSync(context.Background(), records[:n]...).FirstErr(); err != nil {
+		results := p.client.ProduceSync(context.Background(), records[:n]...)
+		p.unconfirmed.add(t, results)
+		if err := results.FirstErr(); err != nil {
 			return err
 		}
 		records = records[n:]

@@ -147,8 +147,8 @@ func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
 	return c.owner.Producer, c.owner.Epoch, nil
 }
 
-// Request handles the requests that end empty transactions with the old protocol, and that describe an ID's latest
-// transaction.
+// Request handles the requests that end empty transactions with the old protocol, describe an ID's latest transaction,
+// and list end offsets.
 func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	switch r := r.(type) {
 	case *kmsg.AddPartitionsToTxnRequest:
@@ -194,8 +194,36 @@ func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, er
 			return result{}
 		})
 		return resp, err
+	case *kmsg.ListOffsetsRequest:
+		always := func() bool { return true }
+		got, err := submit(ctx, c, "lists offsets", always, func() endOffsets { return c.endOffsets(r) })
+		return got.ListOffsetsResponse, err
 	}
 	return nil, fmt.Errorf("this cluster does not know %T", r)
+}
+
+type endOffsets struct{ *kmsg.ListOffsetsResponse }
+
+func (s endOffsets) String() string { return fmt.Sprint(s.Topics) }
+
+func (c *client) endOffsets(r *kmsg.ListOffsetsRequest) endOffsets {
+	resp := kmsg.NewPtrListOffsetsResponse()
+	for _, t := range r.Topics {
+		topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
+		for _, one := range t.Partitions {
+			p := kafka.Partition{Topic: t.Topic, Number: one.Partition}
+			part := kmsg.ListOffsetsResponseTopicPartition{Partition: p.Number, Offset: c.w.Stable(p)}
+			if r.IsolationLevel == 0 {
+				part.Offset = c.w.End(p)
+			}
+			if c.w.Leaderless[p] {
+				part.ErrorCode = kerr.LeaderNotAvailable.Code
+			}
+			topic.Partitions = append(topic.Partitions, part)
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+	return endOffsets{resp}
 }
 
 func transportError(got result, err error) error {
@@ -322,7 +350,9 @@ func (c *client) produce(ctx context.Context, p kafka.Partition, records []*kgo.
 	h, first := c.owner, c.next[p]
 	c.mu.Unlock()
 	got, err := c.sendWithRetry(ctx, writeRequest, fmt.Sprintf("writes %d to %v", len(batch), p), func() (r result) {
-		r.offset, r.err = c.w.Produce(h, p, first, batch)
+		if r.err = c.w.Rejects[p]; r.err == nil {
+			r.offset, r.err = c.w.Produce(h, p, first, batch)
+		}
 		return r
 	})
 	if err != nil {

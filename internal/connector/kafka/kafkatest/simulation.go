@@ -27,6 +27,11 @@ type Simulation struct {
 	FaultsDisabled bool
 	// Foreign, if not nil, returns the next record of another producer and its partition.
 	Foreign func() (kafka.Partition, Record)
+	// Leaderless holds the partitions that report no offsets and, during Run, lose their markers. They still accept
+	// records, like a partition that loses its leader just after the write.
+	Leaderless map[kafka.Partition]bool
+	// Rejects holds the error with which a partition rejects records.
+	Rejects map[kafka.Partition]error
 	// Logf, if not nil, logs each step.
 	Logf func(format string, args ...any)
 
@@ -162,6 +167,35 @@ func (w *Simulation) Step() {
 	case w.mark(), w.expire(transactionTimeout):
 	default:
 		w.advanceTime(time.Second)
+	}
+}
+
+// Run runs f in the process and serves its requests in order, without random faults. It is for scripted tests.
+func (p *Process) Run(f func(dead context.Context)) {
+	w, done := p.w, make(chan struct{})
+	w.FaultsDisabled = true
+	p.Go(func(dead context.Context) {
+		defer close(done)
+		f(dead)
+	})
+	for {
+		synctest.Wait()
+		for _, m := range w.PendingMarkers() {
+			if w.Leaderless[m.Partition] {
+				w.DropMarker(m)
+			} else {
+				w.WriteMarker(m)
+			}
+		}
+		if ready := w.ready(); len(ready) > 0 {
+			w.serve(ready[0])
+			continue
+		}
+		select {
+		case <-done:
+			return
+		case <-time.After(100 * time.Millisecond):
+		}
 	}
 }
 

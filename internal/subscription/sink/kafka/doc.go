@@ -10,10 +10,10 @@
 //     producer's open transaction lowers the readable offset, and a deposed broker reports a stale one.
 //   - Kafka 4.4 does not write a transaction's end marker to partitions that have no leader at the time, for example
 //     after a crash. The worker that acquires the ID therefore ends the transaction as the coordinator decided, in the
-//     checkpoint's partition and in the event topics. If topic names are computed from events, only the process that
-//     wrote them knows these topics. The coordinator forgets its decision once the ID is acquired. If the takeover
-//     fails halfway, or two leaders run it concurrently, events can be lost or duplicated. The same applies if a
-//     transaction before the last one has no end marker.
+//     checkpoint's partition and in the event topics. The coordinator knows only the last outcome, and forgets it once
+//     the ID is acquired. The sink therefore records each transaction until the last stable offsets have passed it,
+//     and begins none while an earlier one is known to be open. That record, like the names of computed topics, is in
+//     memory. The Kafka guide lists the cases in which events can still be lost or duplicated.
 //   - A request without a response invalidates the Producer and is never retried. The next takeover of the ID
 //     determines the transaction's outcome.
 //   - A worker that is fenced while it still leads its shard reacquires the ID once. If another producer writes again,

@@ -18,7 +18,7 @@ type clusterIdentity struct {
 
 // Verify returns ErrCheckpointConflict if the bootstrap addresses now lead to another cluster than the lane's producer
 // uses. A producer follows changes within its cluster, and is not replaced periodically because a takeover is expensive.
-// Verify returns the same error if a committed transaction lacks an end marker, which the takeover then writes.
+// Verify returns the same error if a transaction lacks an end marker, which the takeover then writes.
 func (l *TxSink) Verify(ctx context.Context, lane subscription.Lane, _ subscription.Row) error {
 	h := l.lane(lane)
 	known := h.cluster.Load()
@@ -33,8 +33,7 @@ func (l *TxSink) Verify(ctx context.Context, lane subscription.Lane, _ subscript
 		l.topics.forget()
 		return subscription.ErrCheckpointConflict
 	}
-	// A takeover repeats the outcome of the last transaction, so it must not follow an aborted one.
-	if p := h.committed.Load(); p != nil && p.Hanging(ctx) {
+	if p := h.current.Load(); p != nil && p.Hanging(ctx) {
 		return subscription.ErrCheckpointConflict
 	}
 	h.cluster.CompareAndSwap(known, &clusterIdentity{known.topic, time.Now()})

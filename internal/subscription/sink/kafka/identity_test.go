@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
@@ -80,4 +81,50 @@ func TestLostEndMarker(t *testing.T) {
 	if err := verify(); err != nil {
 		t.Errorf("the repaired lane is not valid: %v", err)
 	}
+}
+
+// TestLostEndMarkerInEarlierTopic verifies that a lane with computed topics also ends a transaction that is not its last.
+func TestLostEndMarkerInEarlierTopic(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		declared := (&testBroker{t: t, address: "nowhere:1"}).subscription(`topic: "{key}"`)
+		w := kafkatest.NewSimulation(1, map[string]int32{"a": 1, "b": 1, declared.To.Kafka.Cursors: partitions})
+		defer w.Stop()
+		process, a := w.Process("leader"), kafka.Partition{Topic: "a"}
+		txSink, err := openOn(declared, simulatedCluster{process.Cluster(), w})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := &sink{TxSink: txSink, t: t, lane: simulated}
+		run := func(step func() error) { // reloads after a failure, as the lane does
+			process.Run(func(ctx context.Context) {
+				for step() != nil && ctx.Err() == nil && !t.Failed() {
+					if s.row, err = s.Load(ctx, s.lane); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		run(func() error { return s.try(testEvent{"Paid", "b", "0"}) })
+		// Another producer's transaction hides the lost marker until the lane has moved on to topic b.
+		other, _ := w.Acquire("other")
+		if _, err := w.Produce(other, a, 0, []kafkatest.Record{{}}); err != nil {
+			t.Fatal(err)
+		}
+		w.Leaderless = map[kafka.Partition]bool{a: true}
+		run(func() error { return s.try(testEvent{"Paid", "a", "1"}) })
+		w.Leaderless = nil
+		run(func() error { return s.try(testEvent{"Paid", "b", "2"}) })
+		if _, err := w.Abort(other); err != nil {
+			t.Fatal(err)
+		}
+		w.Settle()
+
+		<-time.After(2 * subscription.MaxConnAge) // in virtual time
+		run(func() error { return s.Verify(t.Context(), s.lane, s.row) })
+		got := ""
+		w.Committed(a, 0, w.End(a), func(_ int64, r *kafkatest.Record) { got += string(r.Value) })
+		if got != "1" {
+			t.Errorf("consumers of topic a read %q, want 1", got)
+		}
+	})
 }

@@ -42,15 +42,15 @@ type laneState struct {
 	lost       bool // an operator must decide how to continue
 	// cluster identifies the cluster of the producer. Verify uses it concurrently.
 	cluster atomic.Pointer[clusterIdentity]
-	// committed is the producer if its last transaction was committed, and nil otherwise. Verify uses it concurrently.
-	committed atomic.Pointer[kafka.Producer]
+	// current equals producer. Verify uses it concurrently.
+	current atomic.Pointer[kafka.Producer]
 }
 
 func (h *laneState) closeProducer() {
 	if h.producer != nil {
 		h.producer.Close()
 		h.producer = nil
-		h.committed.Store(nil)
+		h.current.Store(nil)
 	}
 }
 
@@ -105,6 +105,7 @@ func (l *TxSink) load(ctx context.Context, lane subscription.Lane, h *laneState)
 	}
 	foreign := h.checkpoint != nil && found.Counter > h.checkpoint.Counter && found.writer != "" && found.writer != l.name
 	h.producer, h.checkpoint = p, found
+	h.current.Store(p)
 	if row, err = found.row(); err != nil || row.Paused {
 		return row, err
 	}
@@ -156,12 +157,10 @@ func (l *TxSink) commit(ctx context.Context, lane subscription.Lane, h *laneStat
 		h.wrote = topicsOf(records)
 	}
 	h.producer.Settled()
-	h.committed.Store(nil)
 	begun := time.Now()
 	if err := write(ctx, h.producer, append(records, cursor...)); err != nil {
 		return l.commitFailure(h, err, time.Since(begun), len(events))
 	}
-	h.committed.Store(h.producer)
 	h.checkpoint, h.lost = now, false
 	h.fencing.committed()
 	return nil

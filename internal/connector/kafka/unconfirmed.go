@@ -1,0 +1,156 @@
+package kafka
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// unconfirmed records the transactions of one ID until a partition's last stable offset has passed them.
+//
+// Kafka 4.4 does not write an end marker to a partition that has no leader at the time, for example after a crash. The
+// transaction then blocks the partition's readers, and takes the outcome of the ID's next marker there.
+type unconfirmed struct {
+	mu    sync.Mutex
+	parts map[Partition][]part // oldest first
+	// overridden means that an abort has followed an unconfirmed commit in a partition, and may have ended it.
+	overridden bool
+}
+
+// maxParts limits the parts of a partition that another producer blocks. The oldest are dropped, because any later
+// marker also ends them.
+const maxParts = 64
+
+// part is what a transaction has written to one partition.
+type part struct {
+	*transaction
+	start int64 // the offset of its first record
+	exact bool  // if false, a transaction that is open at start may be another producer's
+}
+
+// transaction is an outcome. It is guarded by unconfirmed.mu.
+type transaction struct {
+	committed bool
+	endedAt   time.Time // zero until the outcome is known
+}
+
+// add records the results of writing a transaction's records.
+func (u *unconfirmed) add(t *transaction, results kgo.ProduceResults) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, r := range results {
+		at := Partition{r.Record.Topic, r.Record.Partition}
+		parts := u.parts[at]
+		switch {
+		case len(parts) > 0 && parts[len(parts)-1].transaction == t:
+		case r.Err == nil:
+			u.append(at, part{t, r.Record.Offset, true})
+		case len(parts) > 0 && !isRecordError(r.Err): // it may have been written, so the earlier outcome is not the last
+			u.append(at, part{t, parts[len(parts)-1].start, false})
+		}
+	}
+}
+
+func (u *unconfirmed) append(at Partition, p part) {
+	if u.parts == nil {
+		u.parts = map[Partition][]part{}
+	}
+	// A later start is from a topic that has since been recreated.
+	parts := slices.DeleteFunc(u.parts[at], func(old part) bool { return old.start > p.start })
+	u.parts[at] = append(parts[max(0, len(parts)-maxParts+1):], p)
+}
+
+// end records a transaction's outcome.
+func (u *unconfirmed) end(t *transaction, committed bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	*t = transaction{committed, time.Now()}
+	if committed {
+		return
+	}
+	for _, parts := range u.parts {
+		if parts[len(parts)-1].transaction == t && slices.ContainsFunc(parts, func(p part) bool { return p.committed }) {
+			u.overridden = true
+		}
+	}
+}
+
+func (u *unconfirmed) partitions() []Partition {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(u.parts), Partition.compare)
+}
+
+// confirm deletes the parts that have ended.
+func (u *unconfirmed) confirm(ended func(Partition, part) bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for at, parts := range u.parts {
+		u.parts[at] = slices.DeleteFunc(parts, func(p part) bool { return ended(at, p) })
+		if len(u.parts[at]) == 0 {
+			delete(u.parts, at)
+		}
+	}
+}
+
+// find returns a matching part for each partition in stable that has one. blocking means that the part starts at the
+// last stable offset, which is the first offset of the oldest open transaction.
+func (u *unconfirmed) find(stable map[Partition]int64, match func(p part, blocking bool) bool) map[Partition]part {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	found := map[Partition]part{}
+	for at, offset := range stable {
+		for _, p := range u.parts[at] {
+			if match(p, p.start == offset) {
+				found[at] = p
+			}
+		}
+	}
+	return found
+}
+
+func (u *unconfirmed) isOverridden() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.overridden
+}
+
+// plan returns the partitions in which a takeover must write a marker, by whether the marker is a commit. A partition
+// gets the outcome of its latest recorded transaction. If it has none, it gets the coordinator's outcome, provided that
+// it is listed in written.
+func (u *unconfirmed) plan(written []Partition, stable map[Partition]int64, committed bool) (map[bool][]Partition, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	last := &transaction{committed, time.Now()}
+	plan := map[bool][]Partition{}
+	for _, at := range written {
+		if stable[at] == unreadable {
+			plan[committed] = append(plan[committed], at)
+		} else if len(u.parts[at]) == 0 { // the takeover's marker can be lost too
+			u.append(at, part{last, stable[at], false})
+		}
+	}
+	for _, at := range slices.SortedFunc(maps.Keys(u.parts), Partition.compare) {
+		parts := u.parts[at]
+		for _, p := range parts {
+			if p.endedAt.IsZero() {
+				*p.transaction = *last
+			}
+		}
+		first, commit := parts[0], parts[len(parts)-1].committed
+		differs := func(p part) bool { return p.committed != commit }
+		if first.exact && first.start == stable[at] && slices.ContainsFunc(parts, differs) {
+			return nil, fmt.Errorf("partition %d of topic %s is blocked by a committed and an aborted transaction, whose "+
+				"end markers Kafka has lost; run `kafka-transactions.sh --bootstrap-server BROKER abort --topic %[2]s "+
+				"--partition %[1]d --start-offset %[3]d`, and restart the subscription to write the discarded events again",
+				at.Number, at.Topic, first.start)
+		}
+		plan[commit] = append(plan[commit], at)
+	}
+	u.overridden = false
+	return plan, nil
+}
