@@ -24,7 +24,7 @@ type Writer interface {
 	Write(all []*event.Commit) error
 	// Expired reports whether the writer has become unusable.
 	Expired() bool
-	// Stalled returns a channel that is closed if a committed transaction cannot be read until the writer is replaced.
+	// Stalled returns a channel that is closed if Kafka may have lost the end of a transaction.
 	Stalled() <-chan struct{}
 	Close()
 }

@@ -9,7 +9,7 @@ import (
 const initialMarksTimeout = 15 * time.Second
 
 var (
-	errHanging      = errors.New("a committed transaction has no end marker in Kafka")
+	errHanging      = errors.New("a transaction has no end marker in Kafka")
 	errMarksOverdue = errors.New("the topic is still catching up with Kafka")
 )
 
@@ -17,7 +17,7 @@ var (
 // a partition. The records of such a transaction cannot be read until a new writer ends it. A mark is the end of an
 // empty transaction, so it can be lost too.
 type stall struct {
-	hanging bool // a transaction has no end, and no later writer has caught up
+	hanging bool // a transaction may have no end, and no later writer has caught up
 
 	// A lost mark looks like a log that is far behind. The timeout doubles, so that such a log still catches up.
 	marksTimeout time.Duration
@@ -30,8 +30,8 @@ func (s *stall) awaitMarks(now time.Time) {
 	s.marksDue = now.Add(s.marksTimeout)
 }
 
-// WriterStalled reports that a committed transaction cannot be read. The writer is replaced even if no caller waits,
-// because the transaction also blocks the records of other producers.
+// WriterStalled reports that Kafka may have lost the end of a transaction. The writer is replaced even if no caller
+// waits, because the transaction also blocks the records of other producers.
 func (c *Core) WriterStalled() { c.stall.hanging = true }
 
 // needsWriter reports whether the core should hold a writer that has caught up.

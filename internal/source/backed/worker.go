@@ -104,7 +104,7 @@ func (w *worker) run(ctx context.Context) {
 		case <-w.mailbox.wake:
 		case <-timer.C:
 		case <-w.stalled:
-			w.logger.Warn("Kafka has not ended a committed transaction; reacquiring the transactional ID")
+			w.logger.Warn("Kafka may have lost the end marker of a transaction; reacquiring the transactional ID")
 			w.stalled = nil
 			w.core.WriterStalled()
 		case <-ctx.Done():
