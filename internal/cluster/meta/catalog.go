@@ -264,14 +264,16 @@ func (c *catalog) SupportedFeatureLevel() uint32 {
 	if len(members) == 0 {
 		return 0
 	}
-	return c.levelOf(slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(c.levelOf(a), c.levelOf(b)) }))
+	return slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(a.Feature, b.Feature) }).Feature
 }
 
-// levelOf returns the highest feature level that a member supports. After an upgrade, this node's registration is
-// briefly outdated.
-func (c *catalog) levelOf(m Member) uint32 {
-	if m.Replica == c.ownReplica {
-		return max(m.Feature, c.ownLevel)
+// olderMember returns a member that needs an upgrade for a feature level, if there is one. This node's own registration
+// is briefly outdated after its upgrade.
+func (c *catalog) olderMember(level uint32) (Member, bool) {
+	for _, m := range c.Members() {
+		if m.Feature < level && (m.Replica != c.ownReplica || c.ownLevel < level) {
+			return m, true
+		}
 	}
-	return m.Feature
+	return Member{}, false
 }

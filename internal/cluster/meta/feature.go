@@ -2,7 +2,6 @@ package meta
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -84,7 +83,8 @@ func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what strin
 		if err := m.CheckFeatureLevel(level, what); err != nil {
 			return err
 		}
-		if level > FeatureAutomatic && m.allRegistered(level) {
+		registered := m.SupportedFeatureLevel() >= level && (m.o.FoundersRegistered == nil || m.o.FoundersRegistered())
+		if level > FeatureAutomatic && registered {
 			if err := m.RaiseFeatureLevel(ctx, level); err != nil {
 				return err
 			}
@@ -101,22 +101,11 @@ func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what strin
 	return nil
 }
 
-// allRegistered reports whether every founder and member has registered its support for a feature level.
-func (m *Meta) allRegistered(level uint32) bool {
-	members := m.Members()
-	if len(members) == 0 || slices.ContainsFunc(members, func(o Member) bool { return o.Feature < level }) {
-		return false
-	}
-	return m.o.FoundersRegistered == nil || m.o.FoundersRegistered()
-}
-
 // CheckFeatureLevel returns errs.Unsupported, with the member's name, if a member prevents a feature level.
 func (m *Meta) CheckFeatureLevel(level uint32, what string) error {
-	for _, o := range m.Members() {
-		if m.levelOf(o) < level {
-			return errs.New(errs.Unsupported, "%s requires cluster feature level %d, but node %s (version %s) supports only level %d; upgrade or remove that node", what, level, o.Node, o.Version, o.Feature).
-				With("node", o.Node)
-		}
+	if o, found := m.olderMember(level); found {
+		return errs.New(errs.Unsupported, "%s requires cluster feature level %d, but node %s (version %s) supports only level %d; upgrade or remove that node", what, level, o.Node, o.Version, o.Feature).
+			With("node", o.Node)
 	}
 	return nil
 }

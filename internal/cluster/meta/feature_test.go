@@ -2,6 +2,7 @@ package meta
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,8 +19,8 @@ func TestUpgradedNodeWaitsForItsOwnRegistration(t *testing.T) {
 	if err := m.PutMember(t.Context(), self); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.SupportedFeatureLevel(); got != MaxFeatureLevel {
-		t.Errorf("the supported level is %d, want %d", got, MaxFeatureLevel)
+	if got := m.LevelWarning(MaxFeatureLevel); !strings.Contains(got, "permanently raises") {
+		t.Errorf("got the warning %q, want one about the rollback", got)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()

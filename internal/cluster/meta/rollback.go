@@ -21,10 +21,11 @@ func (m *Meta) KeepsRollback(ctx context.Context, level uint32) (bool, error) {
 // rollback. It reads the local state, so call Refresh first.
 func (c *catalog) LevelWarning(level uint32) string {
 	s := c.state.Load()
+	_, hasOlder := c.olderMember(level)
 	switch {
 	case !s.keepsRollback(level):
 		return ""
-	case level > c.SupportedFeatureLevel():
+	case hasOlder:
 		return fmt.Sprintf("this requires feature level %d, which not all nodes support; upgrade them first", level)
 	}
 	return fmt.Sprintf("this permanently raises the cluster's feature level from %d to %d; "+
