@@ -387,8 +387,6 @@ func (c *Core) WriteDone(now time.Time, err error, over bool) {
 		c.abandonWriter(now, err)
 		if c.turn.yielding = errors.Is(err, ErrFenced); c.turn.yielding {
 			c.retryAt = now.Add(maxTurn)
-		} else if err != nil {
-			c.stall.hanging = true // only the next writer can verify that the failed transaction has ended
 		}
 	case len(batch) == 1:
 		c.finish(batch[0], event.Outcome{}, err)

@@ -35,7 +35,7 @@ func (s *stall) awaitMarks(now time.Time) {
 func (c *Core) WriterStalled() { c.stall.hanging = true }
 
 // needsWriter reports whether the core should hold a writer that has caught up.
-func (c *Core) needsWriter() bool { return c.callers > 0 || c.stall.hanging }
+func (c *Core) needsWriter() bool { return c.callers > 0 || c.stall.hanging && c.stopped == nil }
 
 // abandonIfStalled discards a writer whose records or marks may never be read back.
 func (c *Core) abandonIfStalled(now time.Time) {

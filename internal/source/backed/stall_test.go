@@ -50,21 +50,6 @@ func TestHangingTransactionIsEndedWithoutCallers(t *testing.T) {
 	}
 }
 
-func TestFailedTransactionIsEndedWithoutCallers(t *testing.T) {
-	for failure, want := range map[error]bool{ErrOutcomeUnknown: true, ErrFenced: false} {
-		r := newCoreFixture(t)
-		a := r.add("1", "a", none)
-		r.accept(r.take())
-		r.now = a.Deadline
-		r.next()
-		r.c.WriteDone(r.now, failure, true)
-		r.now = r.now.Add(maxBackoff)
-		if got := r.next().Acquire != 0; got != want {
-			t.Errorf("after %q, the core acquires the writer: %t, want %t", failure, got, want)
-		}
-	}
-}
-
 func TestLostMarksAreRewritten(t *testing.T) {
 	r := newCoreFixture(t)
 	r.add("1", "a", none).Deadline = r.now.Add(time.Hour)
