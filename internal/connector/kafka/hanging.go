@@ -27,22 +27,25 @@ const markerTimeout = 5 * time.Second
 // concurrently with the other methods.
 func (p *Producer) Hanging(ctx context.Context) bool {
 	due := time.Now().Add(-markerTimeout) // taken first, because a transaction may end during the query
-	stable, _ := p.confirm(ctx, p.client, nil)
+	stable, _ := p.confirm(ctx, p.client, p.unconfirmed.partitions())
 	found := p.unconfirmed.find(stable, func(one part, blocking bool) bool {
 		return blocking && !one.endedAt.IsZero() && !one.endedAt.After(due)
 	})
 	return len(found) > 0 || p.unconfirmed.isOverridden()
 }
 
-// awaitMarkers waits until the earlier transactions have ended, so that they cannot take the outcome of the next one.
+// awaitMarkers waits until the earlier transactions have ended in the partitions to which the next one may write its
+// records, so that they cannot take its outcome. Without records, it waits for all partitions.
 //
 // Another producer's older transaction hides whether they have. That is the usual state of a shared partition, so
 // awaitMarkers waits for a hidden transaction only if p has aborted it.
-func (p *Producer) awaitMarkers() error {
+func (p *Producer) awaitMarkers(next []*kgo.Record) error {
+	targets, known := forcedPartitions(next)
+	isOther := func(at Partition) bool { return known && !targets[at] }
 	return poll(context.Background(), func(ctx context.Context) error {
-		stable, err := p.confirm(ctx, p.client, nil)
+		stable, err := p.confirm(ctx, p.client, slices.DeleteFunc(p.unconfirmed.partitions(), isOther))
 		found := p.unconfirmed.find(stable, func(one part, blocking bool) bool {
-			return one.exact && (blocking || one.transaction == p.aborted)
+			return one.exact && (blocking || one.producer == p && !one.committed)
 		})
 		if len(found) == 0 {
 			return err
@@ -53,10 +56,21 @@ func (p *Producer) awaitMarkers() error {
 	})
 }
 
-// confirm forgets the transactions that have ended. It returns the last stable offsets of their partitions and of the
-// given ones, and an error if any is missing.
-func (p *Producer) confirm(ctx context.Context, client Client, more []Partition) (map[Partition]int64, error) {
-	all := append(p.unconfirmed.partitions(), more...)
+// forcedPartitions returns the partitions of records, and whether ForcePartition has determined them all.
+func forcedPartitions(records []*kgo.Record) (map[Partition]bool, bool) {
+	forced := map[Partition]bool{}
+	for _, r := range records {
+		if r.Partition >= 0 {
+			return nil, false
+		}
+		forced[Partition{r.Topic, -1 - r.Partition}] = true
+	}
+	return forced, len(forced) > 0
+}
+
+// confirm forgets the transactions that have ended in some partitions, which it sorts. It returns their last stable
+// offsets, and an error if any is missing.
+func (p *Producer) confirm(ctx context.Context, client Client, all []Partition) (map[Partition]int64, error) {
 	slices.SortFunc(all, Partition.compare)
 	stable, err := endOffsets(ctx, client, slices.Compact(all), readCommitted)
 	// If the last stable offset is the end of the partition, nothing is open. The topic may have been recreated.
@@ -90,22 +104,20 @@ func poll(ctx context.Context, check func(context.Context) error) (last error) {
 
 // planMarkers returns the markers that a takeover must write; see unconfirmed.plan. It fails if a partition has no
 // leader, because its marker would be lost, and the coordinator would have forgotten the outcome.
-func (p *Producer) planMarkers(
-	ctx context.Context, m *marker, written []Partition,
-) (committed bool, plan map[bool][]Partition, err error) {
+func (p *Producer) planMarkers(ctx context.Context, m *marker, written []Partition) (markerPlan, error) {
 	var stable map[Partition]int64
-	err = poll(ctx, func(ctx context.Context) (err error) {
-		stable, err = p.confirm(ctx, m, written)
+	err := poll(ctx, func(ctx context.Context) (err error) {
+		stable, err = p.confirm(ctx, m, append(p.unconfirmed.partitions(), written...))
 		return err
 	})
-	if err == nil {
-		committed, err = wasCommitted(ctx, m, p.id)
-	}
 	if err != nil {
-		return false, nil, err
+		return markerPlan{}, err
 	}
-	plan, err = p.unconfirmed.plan(written, stable, committed)
-	return committed, plan, err
+	committed, err := wasCommitted(ctx, m, p.id)
+	if err != nil {
+		return markerPlan{}, err
+	}
+	return p.unconfirmed.plan(written, stable, committed)
 }
 
 // unreadable stands for the last stable offset of a partition that was deleted, or that the user may no longer access.

@@ -56,7 +56,7 @@ func TestHanging(t *testing.T) {
 			written := kgo.ProduceResults{
 				{Record: &kgo.Record{Topic: "t", Offset: 7}}, {Record: &kgo.Record{Topic: "t", Offset: 8}},
 			}
-			p.unconfirmed.add(&transaction{true, time.Now().Add(-c.age)}, written)
+			p.unconfirmed.add(&transaction{committed: true, endedAt: time.Now().Add(-c.age)}, written)
 			for range 2 {
 				if got := p.Hanging(t.Context()); got != c.hanging {
 					t.Errorf("Hanging returned %t, want %t", got, c.hanging)

@@ -69,7 +69,6 @@ type Producer struct {
 	current Mark // the producer ID and epoch after the last transaction
 
 	unconfirmed *unconfirmed
-	aborted     *transaction // the last transaction that this Producer has aborted, or nil
 }
 
 // errIDExpired prevents the library from silently reinitializing the ID, because the next records may be based on a
@@ -86,8 +85,8 @@ func (p *Producer) identity() (Mark, error) {
 }
 
 // begin starts a transaction, provided that the earlier ones have ended and the producer ID and epoch are unchanged.
-func (p *Producer) begin() error {
-	if err := p.awaitMarkers(); err != nil {
+func (p *Producer) begin(records []*kgo.Record) error {
+	if err := p.awaitMarkers(records); err != nil {
 		return err
 	}
 	if err := p.client.BeginTransaction(); err != nil {
@@ -143,11 +142,11 @@ func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, at
 		return nil, Mark{}, err
 	}
 	defer m.Close()
-	commit, plan := false, map[bool][]Partition{false: marked}
+	plan := markerPlan{markers: map[bool][]Partition{false: marked}}
 	if atomicOutcome {
 		known, _ := c.unconfirmed.LoadOrStore(id, p.unconfirmed)
 		p.unconfirmed = known.(*unconfirmed)
-		commit, plan, err = p.planMarkers(ctx, m, marked)
+		plan, err = p.planMarkers(ctx, m, marked)
 	}
 	if err == nil {
 		p.current.ProducerID, p.current.Epoch, err = client.ProducerID(ctx)
@@ -155,13 +154,15 @@ func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, at
 	if err == nil { // the coordinator has now forgotten the last transaction's outcome
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
 		defer cancel()
+		p.unconfirmed.adopt(plan)
 		// The coordinator's outcome comes first, because another process would repeat whichever was written last.
-		if err = m.mark(ctx, p.current, commit, plan[commit]); err == nil {
-			err = m.mark(ctx, p.current, !commit, plan[!commit])
+		commit := plan.committed
+		if err = m.mark(ctx, p.current, commit, plan.markers[commit]); err == nil {
+			err = m.mark(ctx, p.current, !commit, plan.markers[!commit])
 		}
 	}
 	if err == nil {
-		err = p.awaitMarkers()
+		err = p.awaitMarkers(nil)
 	}
 	if err != nil {
 		client.Close()
@@ -279,14 +280,13 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 	if p.expired {
 		return errors.New("the producer is no longer usable")
 	}
-	if err := p.begin(); err != nil {
+	if err := p.begin(records); err != nil {
 		p.expired = true
 		return err
 	}
-	t := &transaction{}
+	t := &transaction{producer: p}
 	err := p.produce(t, records)
 	if err != nil || p.lost.Load() {
-		p.aborted = t
 		defer p.unconfirmed.end(t, false)
 		if p.lost.Load() || !isRecordError(err) || p.end(kgo.TryAbort) != nil {
 			p.expired = true // the next owner of the ID aborts the transaction

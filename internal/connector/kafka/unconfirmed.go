@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,6 +37,7 @@ type part struct {
 type transaction struct {
 	committed bool
 	endedAt   time.Time // zero until the outcome is known
+	producer  *Producer // nil if a takeover has learned of the transaction from the coordinator
 }
 
 // add records the results of writing a transaction's records.
@@ -68,7 +70,7 @@ func (u *unconfirmed) append(at Partition, p part) {
 func (u *unconfirmed) end(t *transaction, committed bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	*t = transaction{committed, time.Now()}
+	t.committed, t.endedAt = committed, time.Now()
 	if committed {
 		return
 	}
@@ -119,38 +121,60 @@ func (u *unconfirmed) isOverridden() bool {
 	return u.overridden
 }
 
-// plan returns the partitions in which a takeover must write a marker, by whether the marker is a commit. A partition
-// gets the outcome of its latest recorded transaction. If it has none, it gets the coordinator's outcome, provided that
-// it is listed in written.
-func (u *unconfirmed) plan(written []Partition, stable map[Partition]int64, committed bool) (map[bool][]Partition, error) {
+// markerPlan describes the markers that a takeover must write.
+type markerPlan struct {
+	committed bool                 // the outcome that the coordinator has recorded
+	markers   map[bool][]Partition // by whether the marker is a commit
+	// unrecorded has the last stable offsets of the partitions that get the coordinator's outcome.
+	unrecorded map[Partition]int64
+}
+
+// plan gives each partition the outcome of its latest recorded transaction. If it has none, it gets the coordinator's
+// outcome, provided that it is listed in written.
+func (u *unconfirmed) plan(written []Partition, stable map[Partition]int64, committed bool) (markerPlan, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	last := &transaction{committed, time.Now()}
-	plan := map[bool][]Partition{}
+	plan := markerPlan{committed, map[bool][]Partition{}, map[Partition]int64{}}
+	if u.overridden {
+		u.overridden = false // the next attempt proceeds
+		return plan, errors.New("a transaction was aborted while another producer's open transaction hid the previous " +
+			"one; if a broker failed at that time, Kafka may have discarded both, so restart the subscription")
+	}
 	for _, at := range written {
-		if stable[at] == unreadable {
-			plan[committed] = append(plan[committed], at)
-		} else if len(u.parts[at]) == 0 { // the takeover's marker can be lost too
-			u.append(at, part{last, stable[at], false})
+		if _, isPlanned := plan.unrecorded[at]; !isPlanned && len(u.parts[at]) == 0 {
+			plan.markers[committed] = append(plan.markers[committed], at)
+			plan.unrecorded[at] = stable[at]
 		}
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(u.parts), Partition.compare) {
 		parts := u.parts[at]
 		for _, p := range parts {
 			if p.endedAt.IsZero() {
-				*p.transaction = *last
+				p.committed, p.endedAt = committed, time.Now()
 			}
 		}
 		first, commit := parts[0], parts[len(parts)-1].committed
 		differs := func(p part) bool { return p.committed != commit }
 		if first.exact && first.start == stable[at] && slices.ContainsFunc(parts, differs) {
-			return nil, fmt.Errorf("partition %d of topic %s is blocked by a committed and an aborted transaction, whose "+
-				"end markers Kafka has lost; run `kafka-transactions.sh --bootstrap-server BROKER abort --topic %[2]s "+
-				"--partition %[1]d --start-offset %[3]d`, and restart the subscription to write the discarded events again",
-				at.Number, at.Topic, first.start)
+			return plan, fmt.Errorf("partition %d of topic %s is blocked by a committed and an aborted transaction, "+
+				"whose end markers Kafka has lost; run `kafka-transactions.sh --bootstrap-server BROKER abort "+
+				"--topic %[2]s --partition %[1]d --start-offset %[3]d`, "+
+				"and restart the subscription to write the discarded events again", at.Number, at.Topic, first.start)
 		}
-		plan[commit] = append(plan[commit], at)
+		plan.markers[commit] = append(plan.markers[commit], at)
 	}
-	u.overridden = false
 	return plan, nil
+}
+
+// adopt records the markers of a takeover, which can be lost too. It must follow the fencing of the previous owner,
+// which could otherwise still change the outcome.
+func (u *unconfirmed) adopt(plan markerPlan) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	last := &transaction{committed: plan.committed, endedAt: time.Now()}
+	for at, stable := range plan.unrecorded {
+		if stable != unreadable {
+			u.append(at, part{last, stable, false})
+		}
+	}
 }

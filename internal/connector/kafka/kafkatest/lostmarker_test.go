@@ -140,6 +140,10 @@ func TestLostMarkers(t *testing.T) {
 		_ = s.write("2", "a", "full")
 		abort()
 		s.expectHanging(true) // a Kafka-backed topic writes the first record again
+		if err := s.takeOver("a"); err == nil || !strings.Contains(err.Error(), "may have discarded") {
+			s.t.Errorf("TakeOver returned %v, want a report of the loss", err)
+		}
+		s.mustTakeOver("a")
 	})
 	runScript(t, "a commit in an earlier topic", func(s *script) {
 		abort := s.openForeign()
@@ -171,6 +175,19 @@ func TestLostMarkers(t *testing.T) {
 			s.expect("2")
 		})
 	}
+	runScript(t, "another partition without a leader", func(s *script) {
+		_ = s.write("1", "b")
+		s.Leaderless = map[kafka.Partition]bool{{Topic: "b"}: true}
+		record := &kgo.Record{Topic: "a", Partition: kafka.ForcePartition(0), Value: []byte("2")}
+		s.process.Run(func(context.Context) {
+			if err := s.producer.Commit([]*kgo.Record{record}); err != nil {
+				s.t.Error(err)
+			}
+		})
+		s.Leaderless = nil
+		s.Settle()
+		s.expect("2")
+	})
 	runScript(t, "a takeover without a leader", func(s *script) {
 		s.loseMarker("1", "a", "full")
 		s.restartProcess()
@@ -187,8 +204,10 @@ func TestLostMarkers(t *testing.T) {
 		s.loseMarker("1", "a")
 		s.loseMarker("2", "a", "full")
 		abort()
-		if a := (kafka.Partition{Topic: "a"}); s.takeOver("a") == nil || s.Stable(a) == s.End(a) {
-			s.t.Error("the takeover gave both transactions the same outcome")
+		for range 2 {
+			if a := (kafka.Partition{Topic: "a"}); s.takeOver("a") == nil || s.Stable(a) == s.End(a) {
+				s.t.Error("the takeover gave both transactions the same outcome")
+			}
 		}
 	})
 }
