@@ -55,12 +55,13 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 		e.RowKeysIncomplete = true
 		return
 	}
-	if changed, err := w.changedByLaterSnapshot(ctx, e.Topic, e.Key, s.first); changed || err != nil {
-		e.RowKeysIncomplete = true
-	}
 	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
 	keys, complete := s.unlinked.Find(ctx, e.Key, isLate)
 	addRowKeys(e, keys...)
+	if complete && !e.RowKeysIncomplete {
+		changed, err := w.changedByLaterSnapshot(ctx, e.Topic, e.Key, s.first, isLate)
+		complete = !changed && err == nil
+	}
 	e.RowKeysIncomplete = e.RowKeysIncomplete || !complete
 }
 

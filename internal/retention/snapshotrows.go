@@ -20,6 +20,8 @@ import (
 const (
 	// maxSnapshotSearch limits the events that are examined in a stream, and in the topic after the row's appearance.
 	maxSnapshotSearch = 4096
+	// shortSnapshotSearch is the number of a stream's events that are examined even after the deadline.
+	shortSnapshotSearch = 256
 	// maxRereadLookups limits the other streams that are examined for one appearance.
 	maxRereadLookups = 16
 )
@@ -74,12 +76,15 @@ func hasLaterSnapshot(r coverage.Record, after uint64) bool {
 }
 
 // changedByLaterSnapshot reports whether a snapshot other than the table's first may have found or deleted a row.
-func (w *Worker) changedByLaterSnapshot(ctx context.Context, topic, key string, first firstSnapshot) (bool, error) {
+// Once isLate returns true, it assumes so instead of searching further.
+func (w *Worker) changedByLaterSnapshot(
+	ctx context.Context, topic, key string, first firstSnapshot, isLate func() bool,
+) (bool, error) {
 	spec := streamSpec(topic, key)
 	spec.Stale, spec.Limit = true, maxSnapshotSearch
 	examined, deleted := 0, false
 	for e, err := range logscan.Events(ctx, w.Log.Read, spec) {
-		if err != nil || isSnapshotDeletion(e) {
+		if err != nil || isSnapshotDeletion(e) || examined > shortSnapshotSearch && isLate() {
 			return err == nil, err
 		}
 		appears := deleted || e.Revision == 1 || e.Begins
@@ -89,7 +94,7 @@ func (w *Worker) changedByLaterSnapshot(ctx context.Context, topic, key string, 
 			return true, nil
 		case !appears:
 		case isSnapshotRead(e):
-			if later, err := w.isInLaterSnapshot(ctx, e, first); later || err != nil {
+			if later, err := w.isInLaterSnapshot(ctx, e, first, isLate); later || err != nil {
 				return later, err
 			}
 		case e.Revision == 1 && first.allRows && e.Offset > first.endOffset && lacksInsertion(e):
@@ -105,7 +110,9 @@ func (w *Worker) changedByLaterSnapshot(ctx context.Context, topic, key string, 
 }
 
 // isInLaterSnapshot reports whether the event with which a row appears follows the table's first snapshot.
-func (w *Worker) isInLaterSnapshot(ctx context.Context, read *logscan.Event, first firstSnapshot) (bool, error) {
+func (w *Worker) isInLaterSnapshot(
+	ctx context.Context, read *logscan.Event, first firstSnapshot, isLate func() bool,
+) (bool, error) {
 	prefix, err := w.tablePrefix(ctx, string(read.Topic), string(read.Key))
 	switch {
 	case err != nil:
@@ -114,6 +121,9 @@ func (w *Worker) isInLaterSnapshot(ctx context.Context, read *logscan.Event, fir
 	case first.endOffset > 0:
 		return read.Offset > first.endOffset, nil
 	case first.takeover > 0 && read.Recorded >= first.takeover:
+		return true, nil
+	}
+	if isLate() {
 		return true, nil
 	}
 	return w.inferLaterSnapshot(ctx, read, prefix)
@@ -139,7 +149,8 @@ func (w *Worker) inferLaterSnapshot(ctx context.Context, read *logscan.Event, pr
 			return true, nil
 		case string(e.Key) == string(read.Key) && (isSnapshotRead(e) || isRowDeletion(e)):
 			return false, nil
-		case e.Recorded == read.Recorded && e.Revision > 1 && !e.Begins && lookups < maxRereadLookups && isSnapshotRead(e):
+		case lookups == maxRereadLookups:
+		case e.Recorded == read.Recorded && e.Revision > 1 && !e.Begins && isSnapshotRead(e):
 			lookups++
 			other := streamSpec(string(e.Topic), string(e.Key))
 			other.Stale = true

@@ -164,3 +164,16 @@ func TestRowWithoutEvents(t *testing.T) {
 		x.expectWarnings(captured, "ann")
 	}
 }
+
+func TestSearchForSnapshotsEndsAtTheDeadline(t *testing.T) {
+	for _, recorded := range []bool{false, true} {
+		x := newCapture(t)
+		x.upgrade()
+		x.snapshot("RowRead", "ann")
+		if recorded {
+			x.endInitial()
+		}
+		late := &keySearch{deadline: x.clock.Now().Add(-time.Second)}
+		x.expectReceipt(eraseRequest{Key: "ann", Dry: true, keySearch: late}, !recorded)
+	}
+}
