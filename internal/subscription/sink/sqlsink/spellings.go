@@ -127,8 +127,12 @@ func (s *Sink[S]) readSpellings(ctx context.Context, c S, lane subscription.Lane
 	}
 	hasConflict := func(one sqltable.Spelling) bool { return slices.ContainsFunc(known.spellings, one.Conflicts) }
 	if slices.ContainsFunc(known.spellings, hasConflict) {
-		known.risk = fmt.Sprintf("column %s of table %s can make different stream keys equal, and the keys vary in %s",
-			key.Quoted, s.plan.Live, ignoredDifferences[key.conversion])
+		cause := "the sink does not know the rules of its type"
+		if differences, isKnown := ignoredDifferences[key.conversion]; isKnown {
+			cause = "the keys vary in " + differences
+		}
+		known.risk = fmt.Sprintf("column %s of table %s can make different stream keys equal, and %s",
+			key.Quoted, s.plan.Live, cause)
 	}
 	s.spellings.Store(known)
 	return nil
@@ -146,7 +150,6 @@ var ignoredDifferences = map[sqltable.Conversion]string{
 	sqltable.IgnoreAccents: "case, accents or trailing spaces",
 	sqltable.ToIPAddress:   "the notation of addresses or masks",
 	sqltable.ToMACAddress:  "case or separators",
-	sqltable.ToUnknown:     "ways that the sink cannot check for this type",
 }
 
 // MergedKeys implements subscription.KeyMerger.
