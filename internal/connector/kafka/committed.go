@@ -11,8 +11,8 @@ import (
 
 // wasCommitted reports whether the latest transaction of an ID was committed. An open transaction counts as aborted,
 // because taking over the ID aborts it. The result is false for brokers that cannot report the state, such as those
-// before Kafka 3.0 and some compatible systems.
-func wasCommitted(ctx context.Context, client Client, id string) (bool, error) {
+// before Kafka 3.0 and some compatible systems. It is ifForgotten if the ID has been acquired since that transaction.
+func wasCommitted(ctx context.Context, client Client, id string, ifForgotten bool) (bool, error) {
 	known, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
 	if err != nil {
 		return false, err
@@ -33,6 +33,9 @@ func wasCommitted(ctx context.Context, client Client, id string) (bool, error) {
 				return err
 			}
 			commit = strings.HasSuffix(t.State, "Commit") // PrepareCommit or CompleteCommit
+			if t.State == "Empty" {
+				commit = ifForgotten
+			}
 		}
 		return nil
 	})

@@ -35,13 +35,14 @@ func (p *Producer) Hanging(ctx context.Context) bool {
 }
 
 // awaitMarkers waits until the earlier transactions have ended in the partitions to which the next one may write its
-// records, so that they cannot take its outcome. Without records, it waits for all partitions.
+// records, so that they cannot take its outcome. After TakeOver, it waits for all partitions, because the next takeover
+// gives that outcome to all of them.
 //
 // Another producer's older transaction hides whether they have. That is the usual state of a shared partition, so
 // awaitMarkers waits for a hidden transaction only if p has aborted it.
 func (p *Producer) awaitMarkers(next []*kgo.Record) error {
 	targets, known := forcedPartitions(next)
-	isOther := func(at Partition) bool { return known && !targets[at] }
+	isOther := func(at Partition) bool { return known && !p.atomicOutcome && !targets[at] }
 	return poll(context.Background(), func(ctx context.Context) error {
 		stable, err := p.confirm(ctx, p.client, slices.DeleteFunc(p.unconfirmed.partitions(), isOther))
 		found := p.unconfirmed.find(stable, func(one part, blocking bool) bool {
@@ -113,7 +114,7 @@ func (p *Producer) planMarkers(ctx context.Context, m *marker, written []Partiti
 	if err != nil {
 		return markerPlan{}, err
 	}
-	committed, err := wasCommitted(ctx, m, p.id)
+	committed, err := wasCommitted(ctx, m, p.id, p.unconfirmed.hasPlannedCommit())
 	if err != nil {
 		return markerPlan{}, err
 	}

@@ -68,7 +68,8 @@ type Producer struct {
 	expired bool
 	current Mark // the producer ID and epoch after the last transaction
 
-	unconfirmed *unconfirmed
+	unconfirmed   *unconfirmed
+	atomicOutcome bool // set by TakeOver
 }
 
 // errIDExpired prevents the library from silently reinitializing the ID, because the next records may be based on a
@@ -127,7 +128,7 @@ func (c *Cluster) TakeOver(ctx context.Context, id string, written []Partition, 
 func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, atomicOutcome bool, options []kgo.Opt) (*Producer, Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, initTimeout)
 	defer cancel()
-	p := &Producer{id: id, unconfirmed: &unconfirmed{}}
+	p := &Producer{id: id, unconfirmed: &unconfirmed{}, atomicOutcome: atomicOutcome}
 	client, err := c.connect(Role{ID: id, Lost: p.onNoResponse}, append([]kgo.Opt{
 		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(linger), kgo.WithHooks(noResponseHook(p.onNoResponse)),
 		kgo.ProducerBatchMaxBytes(maxBatch), kgo.UnknownTopicRetries(2),

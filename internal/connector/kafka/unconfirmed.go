@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -18,8 +19,10 @@ import (
 type unconfirmed struct {
 	mu    sync.Mutex
 	parts map[Partition][]part // oldest first
-	// overridden means that an abort has followed an unconfirmed commit in a partition, and may have ended it.
-	overridden bool
+	// overridden is set if an abort has followed an unconfirmed commit in a partition, and may have ended it.
+	overridden error
+	// plannedCommit is the outcome that an unfinished takeover has read. The coordinator may have forgotten it since.
+	plannedCommit bool
 }
 
 // maxParts limits the parts of a partition that another producer blocks. The oldest are dropped, because any later
@@ -51,7 +54,8 @@ func (u *unconfirmed) add(t *transaction, results kgo.ProduceResults) {
 		case len(parts) > 0 && parts[len(parts)-1].transaction == t:
 		case r.Err == nil:
 			u.append(at, part{t, r.Record.Offset, true})
-		case len(parts) > 0 && !isRecordError(r.Err): // it may have been written, so the earlier outcome is not the last
+		case isRecordError(r.Err), errors.Is(r.Err, kerr.ProducerFenced), errors.Is(r.Err, kerr.InvalidProducerEpoch):
+		case len(parts) > 0: // it may have been written, so the earlier outcome is not the last
 			u.append(at, part{t, parts[len(parts)-1].start, false})
 		}
 	}
@@ -74,9 +78,13 @@ func (u *unconfirmed) end(t *transaction, committed bool) {
 	if committed {
 		return
 	}
-	for _, parts := range u.parts {
-		if parts[len(parts)-1].transaction == t && slices.ContainsFunc(parts, func(p part) bool { return p.committed }) {
-			u.overridden = true
+	isCommitted := func(p part) bool { return p.committed }
+	for at, parts := range u.parts {
+		if parts[len(parts)-1].transaction == t && slices.ContainsFunc(parts, isCommitted) {
+			u.overridden = fmt.Errorf("cannot confirm a commit in partition %d of topic %s, which an abort has followed; "+
+				"no action is needed unless a broker failed shortly before %s, in which case Kafka may have discarded "+
+				"the commit, and restarting the subscription writes its events again",
+				at.Number, at.Topic, t.endedAt.UTC().Format(time.RFC3339))
 		}
 	}
 }
@@ -118,7 +126,13 @@ func (u *unconfirmed) find(stable map[Partition]int64, match func(p part, blocki
 func (u *unconfirmed) isOverridden() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.overridden
+	return u.overridden != nil
+}
+
+func (u *unconfirmed) hasPlannedCommit() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.plannedCommit
 }
 
 // markerPlan describes the markers that a takeover must write.
@@ -135,11 +149,12 @@ func (u *unconfirmed) plan(written []Partition, stable map[Partition]int64, comm
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	plan := markerPlan{committed, map[bool][]Partition{}, map[Partition]int64{}}
-	if u.overridden {
-		u.overridden = false // the next attempt proceeds
-		return plan, errors.New("a transaction was aborted while another producer's open transaction hid the previous " +
-			"one; if a broker failed at that time, Kafka may have discarded both, so restart the subscription")
+	u.plannedCommit = committed
+	if err := u.overridden; err != nil {
+		u.overridden = nil // the next attempt proceeds
+		return plan, err
 	}
+	outcomeOf := func(p part) bool { return p.committed || p.endedAt.IsZero() && committed }
 	for _, at := range written {
 		if _, isPlanned := plan.unrecorded[at]; !isPlanned && len(u.parts[at]) == 0 {
 			plan.markers[committed] = append(plan.markers[committed], at)
@@ -148,13 +163,8 @@ func (u *unconfirmed) plan(written []Partition, stable map[Partition]int64, comm
 	}
 	for _, at := range slices.SortedFunc(maps.Keys(u.parts), Partition.compare) {
 		parts := u.parts[at]
-		for _, p := range parts {
-			if p.endedAt.IsZero() {
-				p.committed, p.endedAt = committed, time.Now()
-			}
-		}
-		first, commit := parts[0], parts[len(parts)-1].committed
-		differs := func(p part) bool { return p.committed != commit }
+		first, commit := parts[0], outcomeOf(parts[len(parts)-1])
+		differs := func(p part) bool { return outcomeOf(p) != commit }
 		if first.exact && first.start == stable[at] && slices.ContainsFunc(parts, differs) {
 			return plan, fmt.Errorf("partition %d of topic %s is blocked by a committed and an aborted transaction, "+
 				"whose end markers Kafka has lost; run `kafka-transactions.sh --bootstrap-server BROKER abort "+
@@ -172,6 +182,14 @@ func (u *unconfirmed) adopt(plan markerPlan) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	last := &transaction{committed: plan.committed, endedAt: time.Now()}
+	u.plannedCommit = false
+	for _, parts := range u.parts {
+		for _, p := range parts {
+			if p.endedAt.IsZero() {
+				p.committed, p.endedAt = last.committed, last.endedAt
+			}
+		}
+	}
 	for at, stable := range plan.unrecorded {
 		if stable != unreadable {
 			u.append(at, part{last, stable, false})

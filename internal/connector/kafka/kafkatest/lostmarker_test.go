@@ -3,6 +3,7 @@ package kafkatest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -175,7 +176,38 @@ func TestLostMarkers(t *testing.T) {
 			s.expect("2")
 		})
 	}
+	runScript(t, "an abort before a commit in another partition", func(s *script) {
+		s.loseMarker("1", "a", "full")
+		record := &kgo.Record{Topic: "b", Partition: kafka.ForcePartition(0)}
+		s.process.Run(func(context.Context) { _ = s.producer.Commit([]*kgo.Record{record}) })
+		s.restartProcess()
+		s.mustTakeOver("a")
+		s.expect("")
+	})
+	runScript(t, "a takeover that fails after it has fenced", func(s *script) {
+		if s.LegacyProtocol {
+			return // such a broker cannot tell another process the outcome
+		}
+		s.loseMarker("1", "a")
+		s.restartProcess()
+		s.process.Run(func(ctx context.Context) {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			s.Logf = func(format string, args ...any) {
+				if strings.Contains(fmt.Sprintf(format, args...), "takes the id") {
+					cancel()
+				}
+			}
+			if _, _, err := s.cluster.TakeOver(ctx, "id", []kafka.Partition{{Topic: "a"}}); err == nil {
+				s.t.Error("the takeover has not failed")
+			}
+		})
+		s.Logf = nil
+		s.mustTakeOver("a")
+		s.expect("1")
+	})
 	runScript(t, "another partition without a leader", func(s *script) {
+		s.process.Run(func(ctx context.Context) { s.producer, _, _ = s.cluster.Acquire(ctx, "id", nil) })
 		_ = s.write("1", "b")
 		s.Leaderless = map[kafka.Partition]bool{{Topic: "b"}: true}
 		record := &kgo.Record{Topic: "a", Partition: kafka.ForcePartition(0), Value: []byte("2")}
