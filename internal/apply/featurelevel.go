@@ -13,7 +13,7 @@ import (
 
 // Features reports and raises the cluster's feature level. The meta group implements it.
 type Features interface {
-	SupportedFeatureLevel() uint32
+	CheckFeatureLevel(level uint32, what string) error
 	LevelWarning(level uint32) string
 	RequireFeatureLevel(ctx context.Context, level uint32, what string) error
 }
@@ -54,12 +54,12 @@ func (l levels) noteRaisedLevels(_ context.Context, p *plan) {
 	if p.started { // it needs a higher level than any of its resources
 		return
 	}
-	supported := l.features.SupportedFeatureLevel()
+	supportsReceipts := l.features.CheckFeatureLevel(meta.FeatureReceipts, "receipts") == nil
 	for _, c := range p.changes {
 		if c.isUnchanged() {
 			continue
 		}
-		level := max(compiledRequirement(c.Declaration).Level, meta.LevelOf(*c.item, supported))
+		level := max(compiledRequirement(c.Declaration).Level, meta.LevelOf(*c.item, supportsReceipts))
 		if warning := l.features.LevelWarning(level); warning != "" {
 			c.note("warning: " + warning)
 		}

@@ -60,10 +60,10 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	return highest.Level, highest.What
 }
 
-// LevelOf returns the feature level that applying an item needs in a cluster whose members support a given level.
-func LevelOf(item resource.Item, supported uint32) uint32 {
+// LevelOf returns the feature level that applying an item needs, given whether all members support receipts.
+func LevelOf(item resource.Item, supportsReceipts bool) uint32 {
 	level := item.Requirement().Level
-	if supported >= FeatureReceipts && sendsCommands(item) { // see enableReceipts
+	if supportsReceipts && sendsCommands(item) { // see enableReceipts
 		return max(level, FeatureReceipts)
 	}
 	return level
