@@ -140,7 +140,8 @@ func TestPoolKeepsAConnectionWhileAnotherIsInUse(t *testing.T) {
 	})
 }
 
-// An idle connection is no substitute for the one that is being renewed, because it may be dead, or go to a long reader.
+// An idle connection is no substitute for the one that is being renewed, because it may be dead,
+// or go to a long reader.
 func TestPoolKeepsAnAgedConnectionAlthoughAnotherIsIdle(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(1)
