@@ -38,7 +38,9 @@ type Backend struct {
 	target      backed.Target
 	spec        *resource.KafkaTopic
 	partitioner string // empty until it has been detected
-	acquired    bool   // the brokers have granted the transactional ID before
+	// limitsBatches is set once Kafka has rejected a batch for its size. The retry may be the next writer's.
+	limitsBatches atomic.Bool
+	acquired      bool // the brokers have granted the transactional ID before
 }
 
 // New returns a Backend. It does not connect to Kafka.
@@ -86,6 +88,9 @@ func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, er
 		marks[i] = source.Mark{Partition: int32(i), ProducerID: mark.ProducerID, Epoch: mark.Epoch}
 	}
 	w := &writer{Producer: p, backend: t, partitions: n, partitioner: kafka.Partitioner(t.partitioner).ForTopic(t.spec.Topic)}
+	if t.limitsBatches.Load() {
+		w.MaxSendBytes = defaultBatchLimit
+	}
 	w.stalled = make(chan struct{})
 	ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go w.watch(ctx)
@@ -160,6 +165,7 @@ func (w *writer) Write(all []*event.Commit) error {
 	err := w.write(all)
 	if tooLarge(err) && len(all) > 1 && w.MaxSendBytes == 0 && !w.Expired() {
 		w.MaxSendBytes = defaultBatchLimit
+		w.backend.limitsBatches.Store(true)
 		err = w.write(all)
 	}
 	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidTxnState) {
