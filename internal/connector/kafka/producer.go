@@ -163,6 +163,7 @@ func (c *Cluster) acquire(ctx context.Context, id string, marked []Partition, at
 		}
 	}
 	if err == nil {
+		p.unconfirmed.finishTakeover()
 		err = p.awaitMarkers(nil)
 	}
 	if err != nil {

@@ -1,14 +1,12 @@
 package kafka
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -54,8 +52,7 @@ func (u *unconfirmed) add(t *transaction, results kgo.ProduceResults) {
 		case len(parts) > 0 && parts[len(parts)-1].transaction == t:
 		case r.Err == nil:
 			u.append(at, part{t, r.Record.Offset, true})
-		case isRecordError(r.Err), errors.Is(r.Err, kerr.ProducerFenced), errors.Is(r.Err, kerr.InvalidProducerEpoch):
-		case len(parts) > 0: // it may have been written, so the earlier outcome is not the last
+		case len(parts) > 0 && !isRecordError(r.Err): // it may have been written, so the earlier outcome is not the last
 			u.append(at, part{t, parts[len(parts)-1].start, false})
 		}
 	}
@@ -129,6 +126,13 @@ func (u *unconfirmed) isOverridden() bool {
 	return u.overridden != nil
 }
 
+// finishTakeover forgets the planned outcome, once the coordinator has recorded it again.
+func (u *unconfirmed) finishTakeover() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.plannedCommit = false
+}
+
 func (u *unconfirmed) hasPlannedCommit() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -143,8 +147,8 @@ type markerPlan struct {
 	unrecorded map[Partition]int64
 }
 
-// plan gives each partition the outcome of its latest recorded transaction. If it has none, it gets the coordinator's
-// outcome, provided that it is listed in written.
+// plan assigns to each partition the outcome of its latest recorded transaction. If it has none, it gets the
+// coordinator's outcome, provided that it is listed in written.
 func (u *unconfirmed) plan(written []Partition, stable map[Partition]int64, committed bool) (markerPlan, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -182,7 +186,6 @@ func (u *unconfirmed) adopt(plan markerPlan) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	last := &transaction{committed: plan.committed, endedAt: time.Now()}
-	u.plannedCommit = false
 	for _, parts := range u.parts {
 		for _, p := range parts {
 			if p.endedAt.IsZero() {
