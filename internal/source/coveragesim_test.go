@@ -269,8 +269,8 @@ func (s *coverageSim) injectFault() {
 			s.commit(s.patchOf(s.storedSteps()))
 		}
 		s.restart()
-	case 5: // RewriteCheckpoint
-		s.commit(s.checkpoint.writerPatch("retention"))
+	case 5: // RewriteCheckpoint, which never repeats a writer's ID
+		s.commit(s.checkpoint.writerPatch(fmt.Sprint("retention", len(s.commits))))
 	case 6:
 		if len(s.pending) > 0 {
 			s.write(errs.New(errs.UnknownOutcome, "the response is lost"))
