@@ -45,6 +45,7 @@ func (n *Node) newAuditLog(o *options) *audit.Log {
 func (n *Node) initAuthn(o *options) {
 	host, peers, log := n.engine.host, n.engine.peers, n.log.With("part", "access")
 	issuers := oidc.New(oidc.Options{Now: o.clock.Now, Load: n.dataDir.LoadKeys, Store: n.dataDir.StoreKeys, Logger: log})
+	n.issuers = issuers
 	var anonymous []string
 	if n.config.CompatSubject == "" {
 		for _, d := range o.extraServers {

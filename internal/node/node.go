@@ -18,6 +18,7 @@ import (
 	declaration "github.com/gesta-db/gesta/internal/apply"
 	"github.com/gesta-db/gesta/internal/apply/viewuse"
 	"github.com/gesta-db/gesta/internal/auth/authn"
+	"github.com/gesta-db/gesta/internal/auth/oidc"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/localcache"
@@ -58,6 +59,7 @@ type Node struct {
 	authorizer   authz.Enforcer // evaluates the access rules
 	certificates *certificates  // nil without TLS
 	authn        *authn.Server
+	issuers      *oidc.Issuers
 	engine       *engine
 	gateway      *gateway.Gateway
 	states       entityStates
@@ -471,7 +473,7 @@ func (n *Node) close(ctx context.Context) error {
 	err := n.engine.close()
 	n.closeServers(ctx, stagePeers)
 	n.serving.Wait()
-	err = errors.Join(err, n.dataDir.Close())
+	err = errors.Join(err, n.closeDataDir())
 	if err != nil {
 		n.log.Error("failed to close the log cleanly", "error", err)
 		return err
@@ -502,6 +504,14 @@ func (n *Node) abortStart() {
 	n.closeServers(canceled, stagePeers)
 	n.serving.Wait()
 	if n.dataDir != nil {
-		_ = n.dataDir.Close()
+		_ = n.closeDataDir()
 	}
+}
+
+// closeDataDir releases the data directory, to which nothing may write afterwards.
+func (n *Node) closeDataDir() error {
+	if n.issuers != nil {
+		n.issuers.Close()
+	}
+	return n.dataDir.Close()
 }

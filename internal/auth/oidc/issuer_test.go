@@ -251,6 +251,22 @@ func TestProviderOutage(t *testing.T) {
 	}
 }
 
+func TestKeysAreNotStoredAfterClose(t *testing.T) {
+	p, b := newProvider(t, newKeyPair(t, "k", "ES256").public()), newHarness(t)
+	b.Set([]resource.Resource{issuerResource(t, "corp", issuerSpec(p, ""))})
+	testkit.Eventually(t, "the keys are stored", func() bool { _, exists := b.files.Load("corp"); return exists })
+	b.Close()
+	b.files.Delete("corp")
+	keys := b.configured()[0].keyring
+	keys.mu.Lock()
+	done := keys.start()
+	keys.mu.Unlock()
+	<-done
+	if _, exists := b.files.Load("corp"); exists {
+		t.Error("a fetch stored its keys after Close")
+	}
+}
+
 // A groups claim that is not a list is accepted, so the denial that may follow has to explain it.
 func TestDenialExplainsTheGroupsClaim(t *testing.T) {
 	key := newKeyPair(t, "k", "ES256")

@@ -39,6 +39,7 @@ type Issuers struct {
 	all []*issuer // sorted by name
 
 	storeMu sync.Mutex // held while calling Store; never acquire it while holding mu
+	closed  bool       // guarded by storeMu
 
 	cache tokenCache
 }
@@ -70,6 +71,13 @@ type VerifiedToken struct {
 
 // New returns an empty set of issuers.
 func New(o Options) *Issuers { return &Issuers{Options: o, values: sync.OnceValue(filter.NewClaims)} }
+
+// Close ends the calls of Store, which a fetch that is still running would otherwise make later.
+func (s *Issuers) Close() {
+	s.storeMu.Lock()
+	defer s.storeMu.Unlock()
+	s.closed = true
+}
 
 // Set replaces the configured issuers and starts fetching the keys of new ones.
 func (s *Issuers) Set(resources []resource.Resource) {
@@ -161,6 +169,9 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 
 // storeKeys calls Store and logs its error. s.storeMu must be held.
 func (s *Issuers) storeKeys(name string, text []byte) {
+	if s.closed {
+		return
+	}
 	if err := s.Store(name, text); err != nil {
 		s.Logger.Warn("failed to cache the keys of an OIDC issuer; after a restart they are unavailable until the issuer responds", "issuer", name, "error", err)
 	}
