@@ -27,10 +27,9 @@ const markerTimeout = 5 * time.Second
 // concurrently with the other methods.
 func (p *Producer) Hanging(ctx context.Context) bool {
 	due := time.Now().Add(-markerTimeout) // taken first, because a transaction may end during the query
-	stable, _ := p.confirm(ctx, p.client, p.unconfirmed.partitions())
-	found := p.unconfirmed.find(stable, func(one part, blocking bool) bool {
-		return blocking && !one.endedAt.IsZero() && !one.endedAt.After(due)
-	})
+	isOverdue := func(one part) bool { return !one.endedAt.IsZero() && !one.endedAt.After(due) }
+	stable, _ := p.confirm(ctx, p.client, p.unconfirmed.partitionsWith(isOverdue))
+	found := p.unconfirmed.find(stable, func(one part, blocking bool) bool { return blocking && isOverdue(one) })
 	return len(found) > 0 || p.unconfirmed.isOverridden()
 }
 

@@ -45,7 +45,7 @@ func TestHanging(t *testing.T) {
 	}{
 		"the marker is missing":           {markerTimeout, result{Offset: 7}, true, 2},
 		"the marker is written":           {markerTimeout, result{Offset: 10}, false, 1},
-		"the marker is not due":           {-time.Hour, result{Offset: 7}, false, 2},
+		"the marker is not due":           {-time.Hour, result{Offset: 7}, false, 0},
 		"the topic is deleted":            {markerTimeout, result{ErrorCode: kerr.UnknownTopicOrPartition.Code}, false, 1},
 		"an earlier transaction is open":  {markerTimeout, result{Offset: 3}, false, 2},
 		"the partition has no leader yet": {markerTimeout, result{Offset: 7, ErrorCode: kerr.LeaderNotAvailable.Code}, false, 2},

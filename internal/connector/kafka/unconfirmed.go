@@ -87,9 +87,15 @@ func (u *unconfirmed) end(t *transaction, committed bool) {
 }
 
 func (u *unconfirmed) partitions() []Partition {
+	return u.partitionsWith(func(part) bool { return true })
+}
+
+// partitionsWith returns the partitions that have a matching part, in order.
+func (u *unconfirmed) partitionsWith(match func(part) bool) []Partition {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(u.parts), Partition.compare)
+	all := slices.SortedFunc(maps.Keys(u.parts), Partition.compare)
+	return slices.DeleteFunc(all, func(at Partition) bool { return !slices.ContainsFunc(u.parts[at], match) })
 }
 
 // confirm deletes the parts that have ended.
