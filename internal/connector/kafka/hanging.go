@@ -73,13 +73,13 @@ func forcedPartitions(records []*kgo.Record) (map[Partition]bool, bool) {
 func (p *Producer) confirm(ctx context.Context, client Client, all []Partition) (map[Partition]int64, error) {
 	slices.SortFunc(all, Partition.compare)
 	stable, err := endOffsets(ctx, client, slices.Compact(all), readCommitted)
-	// If the last stable offset is the end of the partition, nothing is open. The topic may have been recreated.
-	suspects := p.unconfirmed.find(stable, func(one part, blocking bool) bool { return blocking && one.exact })
-	ends, _ := endOffsets(ctx, client, slices.SortedFunc(maps.Keys(suspects), Partition.compare), readUncommitted)
-	p.unconfirmed.confirm(func(at Partition, one part) bool {
-		end, known := ends[at]
-		return one.start < stable[at] || known && one == suspects[at] && end <= one.start
-	})
+	p.unconfirmed.confirm(stable)
+	// A partition that ends before an acknowledged record has been recreated or truncated.
+	newest := p.unconfirmed.find(stable, func(one part, _ bool) bool { return one.exact })
+	ends, _ := endOffsets(ctx, client, slices.SortedFunc(maps.Keys(newest), Partition.compare), readUncommitted)
+	for at, end := range ends {
+		p.unconfirmed.truncate(at, end, newest[at])
+	}
 	return stable, err
 }
 

@@ -68,3 +68,23 @@ func TestHanging(t *testing.T) {
 		})
 	}
 }
+
+// An abort cannot discard a commit that was deleted with its topic.
+func TestAbortAfterRecreatedTopic(t *testing.T) {
+	for start, overridden := range map[int64]bool{9: true, 10: false, 11: false} {
+		client := &stableOffsetClient{result: kmsg.ListOffsetsResponseTopicPartition{Offset: 3}}
+		p := &Producer{client: client, unconfirmed: &unconfirmed{}}
+		p.unconfirmed.adopt(markerPlan{committed: true, unrecorded: map[Partition]int64{{Topic: "t"}: start}})
+		committed, aborted := &transaction{}, &transaction{}
+		p.unconfirmed.add(committed, kgo.ProduceResults{{Record: &kgo.Record{Topic: "t", Offset: start}}})
+		p.unconfirmed.end(committed, true)
+		if err := p.awaitMarkers(nil); err != nil {
+			t.Fatal(err)
+		}
+		p.unconfirmed.add(aborted, kgo.ProduceResults{{Record: &kgo.Record{Topic: "t"}, Err: kerr.UnknownTopicID}})
+		p.unconfirmed.end(aborted, false)
+		if got := p.unconfirmed.isOverridden(); got != overridden {
+			t.Errorf("the commit at offset %d of 10 is reported: %t, want %t", start, got, overridden)
+		}
+	}
+}

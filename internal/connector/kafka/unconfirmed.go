@@ -98,19 +98,35 @@ func (u *unconfirmed) partitionsWith(match func(part) bool) []Partition {
 	return slices.DeleteFunc(all, func(at Partition) bool { return !slices.ContainsFunc(u.parts[at], match) })
 }
 
-// confirm deletes the parts that have ended.
-func (u *unconfirmed) confirm(ended func(Partition, part) bool) {
+// confirm deletes the parts that the last stable offsets have passed.
+func (u *unconfirmed) confirm(stable map[Partition]int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for at, parts := range u.parts {
-		u.parts[at] = slices.DeleteFunc(parts, func(p part) bool { return ended(at, p) })
-		if len(u.parts[at]) == 0 {
-			delete(u.parts, at)
-		}
+	for at, offset := range stable {
+		u.set(at, slices.DeleteFunc(u.parts[at], func(p part) bool { return p.start < offset }))
 	}
 }
 
-// find returns a matching part for each partition in stable that has one. blocking means that the part starts at the
+// truncate deletes the parts at or after a partition's end. It keeps those that follow last, which may have been
+// written since the end was read.
+func (u *unconfirmed) truncate(at Partition, end int64, last part) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	parts := u.parts[at]
+	known := slices.Index(parts, last) + 1
+	kept := slices.DeleteFunc(parts[:known], func(p part) bool { return p.start >= end })
+	u.set(at, append(kept, parts[known:]...))
+}
+
+func (u *unconfirmed) set(at Partition, parts []part) {
+	if len(parts) == 0 {
+		delete(u.parts, at)
+	} else {
+		u.parts[at] = parts
+	}
+}
+
+// find returns the newest matching part of each partition in stable. blocking means that the part starts at the
 // last stable offset, which is the first offset of the oldest open transaction.
 func (u *unconfirmed) find(stable map[Partition]int64, match func(p part, blocking bool) bool) map[Partition]part {
 	u.mu.Lock()
