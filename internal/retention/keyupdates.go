@@ -16,7 +16,7 @@ import (
 )
 
 // A removal records the other keys of a captured row before it hides the events. They come from event.KeyLinks or, for
-// the events of earlier releases, from package fallback. snapshotrows.go covers the updates that a source has missed.
+// the events of earlier releases, from package fallback. resyncs.go covers the updates that a source has missed.
 
 const (
 	// maxRowKeys limits event.Erasure.RowKeys.
@@ -32,7 +32,7 @@ type keySearch struct {
 
 	once     sync.Once
 	removed  event.TopicRemoval
-	first    firstSnapshot
+	resyncs  []tableResync
 	unlinked *fallback.KeyUpdates
 	err      error
 }
@@ -55,31 +55,31 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 		e.RowKeysIncomplete = true
 		return
 	}
-	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
-	keys, complete := s.unlinked.Find(ctx, e.Key, isLate)
+	keys, complete := s.unlinked.Find(ctx, e.Key)
 	addRowKeys(e, keys...)
 	if complete && !e.RowKeysIncomplete {
-		changed, err := w.changedByLaterSnapshot(ctx, e.Topic, e.Key, s.first, isLate)
-		complete = !changed && err == nil
+		missed, err := w.mayHaveMissedChanges(ctx, e.Topic, e.Key, s.resyncs)
+		complete = !missed && err == nil
 	}
 	e.RowKeysIncomplete = e.RowKeysIncomplete || !complete
 }
 
-// prepareKeySearch sets s.removed, s.first and s.unlinked.
+// prepareKeySearch sets s.removed, s.resyncs and s.unlinked.
 func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearch) error {
 	all, _, err := w.Shard.RemovedTopics()
 	if err != nil {
 		return err
 	}
 	s.removed = (&ShardLosses{Topics: all}).Topic(topic)
-	if s.first, err = w.loadFirstSnapshot(ctx, s.removed); err != nil {
+	if s.resyncs, err = w.loadResyncs(ctx, s.removed); err != nil {
 		return err
 	}
 	linkedFrom, err := w.keyLinksFrom(ctx)
 	if err != nil {
 		return err
 	}
-	s.unlinked = fallback.NewKeyUpdates(ctx, w.Log.Read, s.removed, linkedFrom)
+	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
+	s.unlinked = fallback.NewKeyUpdates(ctx, w.Log.Read, s.removed, linkedFrom, isLate)
 	return nil
 }
 

@@ -20,30 +20,17 @@ func (x *capture) snapshot(typ string, keys ...string) {
 	x.commit(c)
 }
 
-// endInitial records the end of the table's first snapshot, and any other spans.
-func (x *capture) endInitial(others ...coverage.Span) {
+// recordResync records the start or the end of a resync of the table that has a key prefix.
+func (x *capture) recordResync(prefix string, pending bool) {
 	_, end, err := x.w.Log.Head(x.t.Context(), []byte(event.Tables), nil)
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	initial := coverage.Span{Reason: coverage.Initial, Until: x.clock.Now().UnixNano(), UntilOffset: end.Offset}
-	x.recordCapture(append(others, initial)...)
-}
-
-// recordResync records that the source starts another snapshot.
-func (x *capture) recordResync() {
-	key := coverage.CaptureKey("t", "id")
-	r, err := loadCoverage(x.t.Context(), x.w.Log, key)
-	if err != nil {
-		x.t.Fatal(err)
+	r := coverage.Record{Resync: coverage.Resync{Pending: pending}}
+	if !pending {
+		r.Resync.UpTo = end.Offset
 	}
-	r.Add(coverage.Span{Reason: coverage.Snapshot, From: x.clock.Now().UnixNano()})
-	x.commit(coverage.NewCommit(key, r))
-}
-
-func (x *capture) recordCapture(spans ...coverage.Span) {
-	r := coverage.Record{Source: "shop", Since: x.clock.Now().UnixNano(), Spans: spans}
-	x.commit(coverage.NewCommit(coverage.CaptureKey("t", "id"), r))
+	x.commit(coverage.NewCommit(coverage.ResyncKey(coverage.Rows{Topic: "t", KeyPrefix: prefix}, "id"), r))
 }
 
 func (x *capture) expectWarnings(warns bool, keys ...string) {
@@ -53,101 +40,85 @@ func (x *capture) expectWarnings(warns bool, keys ...string) {
 	}
 }
 
-func TestKeyUpdateThatOnlyASnapshotShows(t *testing.T) {
-	for _, types := range []struct{ read, inserted, deleted string }{
-		{"RowRead", "RowInserted", "RowDeleted"}, {"upsert", "upsert", "delete"},
-	} {
-		for _, record := range []string{"initial", "upgraded", "none"} {
-			t.Run(types.read+"/"+record, func(t *testing.T) {
-				x := newCapture(t)
-				x.upgrade()
-				x.snapshot(types.read, "bob", "old", "gone")
-				switch record {
-				case "initial":
-					x.endInitial()
-				case "upgraded":
-					x.recordCapture(coverage.Span{Reason: coverage.Unrecorded})
-				}
-				x.commit(x.change("carl", types.inserted))
-				x.commit(x.change("gone", types.deleted))
-				x.snapshot(types.read, "bob", "carl")
-				x.snapshot(types.read, "ann")
-				x.expectWarnings(record != "none", "ann")
-				x.snapshot(types.deleted, "old")
-				x.expectWarnings(true, "ann", "old")
-				x.expectWarnings(false, "bob", "carl", "gone")
-
-				x.snapshot(types.read, "gone")
-				x.snapshot(types.deleted, "carl")
-				x.expectWarnings(true, "ann", "gone", "carl")
-			})
-		}
-	}
+// eventTypes lists the types of captured rows and of Committed entities.
+var eventTypes = []struct{ read, inserted, updated, deleted string }{
+	{"RowRead", "RowInserted", "RowUpdated", "RowDeleted"}, {"upsert", "upsert", "upsert", "delete"},
 }
 
-// The stream can deliver a change of the row before the resync reads it.
-func TestRowThatAppearsWithAnUpdate(t *testing.T) {
-	for _, fromEnd := range []bool{false, true} {
+func TestRowsThatPrecedeAResync(t *testing.T) {
+	for _, types := range eventTypes {
 		x := newCapture(t)
 		x.upgrade()
-		x.commit(x.change("bob", "RowUpdated"))
-		if fromEnd {
-			x.endInitial(coverage.Span{Reason: coverage.NotFollowed, From: x.clock.Now().UnixNano()})
-		} else {
-			x.endInitial()
-		}
-		x.commit(x.change("ann", "RowUpdated"))
-		x.snapshot("RowRead", "ann", "bob")
-		x.expectWarnings(!fromEnd, "ann")
-		x.expectWarnings(false, "bob")
+		x.snapshot(types.read, "bob", "old")
+		x.expectWarnings(false, "bob", "old")
+
+		x.recordResync("", true)
+		x.commit(x.change("ann", types.updated)) // the stream precedes the snapshot
+		x.expectWarnings(true, "ann", "bob", "old")
+		x.snapshot(types.read, "ann", "bob", "last")
+		x.recordResync("", false)
+		x.snapshot(types.deleted, "old")
+		x.commit(x.change("carl", types.inserted))
+		x.expectWarnings(true, "ann", "bob", "last", "old")
+		x.expectWarnings(false, "carl")
 	}
 }
 
-func TestSnapshotsOfTablesThatShareATopic(t *testing.T) {
+func TestResyncOfATableThatSharesATopic(t *testing.T) {
 	x := newCapture(t)
 	x.upgrade()
-	x.define("a/")
-	x.define("b/")
-	x.snapshot("RowRead", "a/bob", "b/bob", "b/old", "b/zoe")
-	x.snapshot("RowRead", "b/bob")
-	x.snapshot("RowRead", "b/ann", "b/zoe")
-	x.expectWarnings(true, "b/ann") // the deletions of a large table are too far away
-	x.snapshot("RowDeleted", "b/old")
-	x.expectWarnings(false, "a/bob", "b/bob", "b/zoe")
-
-	x.compact("b/bob")
-	x.clock.Advance(time.Second)
-	x.expectWarnings(false, "a/bob", "b/bob")
-	x.expectWarnings(true, "b/old", "b/zoe")
+	x.snapshot("RowRead", "a/bob", "b/bob", "bb/bob")
+	for _, pending := range []bool{true, false} {
+		x.recordResync("b/", pending)
+		x.expectWarnings(true, "b/bob")
+		x.expectWarnings(false, "a/bob", "bb/bob")
+	}
 }
 
 func TestRowWhoseAppearanceIsGone(t *testing.T) {
 	for _, resync := range []bool{false, true} {
 		x := newCapture(t)
 		x.upgrade()
-		x.snapshot("RowRead", "bob", "carl", "dora")
-		x.endInitial()
+		x.snapshot("RowRead", "ann")
 		if resync {
-			x.recordResync()
-			x.snapshot("RowRead", "ann", "carl")
-		} else {
-			x.commit(x.change("ann", "RowInserted"))
+			x.recordResync("", false)
 		}
 		x.compact("ann")
 		x.commit(x.change("eve", "RowInserted"))
 		x.expectWarnings(resync, "ann")
-		x.expectWarnings(false, "eve", "dora")
+		x.expectWarnings(false, "eve")
 	}
 }
 
-// A row that a snapshot has read again shows that there was more than one, even without a record.
-func TestRereadRowWhoseAppearanceIsGone(t *testing.T) {
+func TestResyncedRowWhoseEventsHaveExpired(t *testing.T) {
 	x := newCapture(t)
 	x.upgrade()
-	x.snapshot("RowRead", "ann", "bob")
 	x.snapshot("RowRead", "ann")
-	x.compact("bob")
+	x.recordResync("", false)
+	x.w.Rules["t"] = Policy{Age: day}
+	x.w.IsOrphanedCursor = func(string) bool { return true }
+	x.expire()
+	x.commit(x.change("ann", "RowUpdated"))
+	x.commit(x.change("eve", "RowInserted"))
 	x.expectWarnings(true, "ann")
+	x.expectWarnings(false, "eve")
+}
+
+func TestResyncOfEarlierRelease(t *testing.T) {
+	for _, types := range eventTypes {
+		for _, trace := range []string{types.read, types.deleted} {
+			x := newCapture(t)
+			x.snapshot(types.read, "old")
+			x.commit(x.change("old", types.updated))
+			x.expectWarnings(false, "old")
+			x.snapshot(trace, "old")
+			x.snapshot(types.read, "ann")
+			x.upgrade()
+			x.commit(x.change("carl", types.inserted))
+			x.expectWarnings(true, "ann", "old")
+			x.expectWarnings(false, "carl")
+		}
+	}
 }
 
 func TestRowWithoutEvents(t *testing.T) {
@@ -165,15 +136,17 @@ func TestRowWithoutEvents(t *testing.T) {
 	}
 }
 
-func TestSearchForSnapshotsEndsAtTheDeadline(t *testing.T) {
-	for _, recorded := range []bool{false, true} {
+func TestUnfinishedSearchForResyncsWarns(t *testing.T) {
+	for _, upgraded := range []bool{false, true} {
 		x := newCapture(t)
-		x.upgrade()
-		x.snapshot("RowRead", "ann")
-		if recorded {
-			x.endInitial()
+		if upgraded {
+			x.upgrade()
 		}
+		for i := range 300 {
+			x.snapshot("RowRead", strconv.Itoa(i))
+		}
+		x.expectWarnings(false, "0")
 		late := &keySearch{deadline: x.clock.Now().Add(-time.Second)}
-		x.expectReceipt(eraseRequest{Key: "ann", Dry: true, keySearch: late}, !recorded)
+		x.expectReceipt(eraseRequest{Key: "0", Dry: true, keySearch: late}, !upgraded)
 	}
 }

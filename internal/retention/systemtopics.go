@@ -35,10 +35,8 @@ func newSystemStreams() systemStreams {
 
 // modeFor returns the compaction mode of a system stream, or nil to keep its events. A cursor's key has two parts.
 func (o *systemStreams) modeFor(topic, key []byte) *shard.CompactionMode {
-	if string(topic) == event.Tables && bytes.HasPrefix(key, []byte(coverage.RemovalsKey)) {
-		return &o.newest
-	}
-	if string(topic) == event.Tables {
+	hasPrefix := func(prefix string) bool { return bytes.HasPrefix(key, []byte(prefix)) }
+	if string(topic) == event.Tables && !hasPrefix(coverage.RemovalsKey) && !hasPrefix(coverage.ResyncsPrefix) {
 		return nil
 	}
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {

@@ -148,8 +148,8 @@ type Batch struct {
 	// waiting for a confirmation. Otherwise, a batch without events advances the checkpoint only in memory until the
 	// next write.
 	ForceCheckpoint bool
-	// ForeignRows reports for a topic whether its snapshot, which is about to end, has left rows of another source.
-	ForeignRows map[string]bool
+	// Reread is set at the end of a snapshot of a table that already had rows in the log.
+	Reread *Reread
 	// Marks lists the marks that the batch passes, for a Kafka-backed topic. A batch with marks is ForceCheckpoint.
 	Marks []Mark
 	// NotBefore is the recorded time of the newest input event of a derived topic; see event.Commit.NotBefore.

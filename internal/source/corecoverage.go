@@ -42,6 +42,7 @@ func (c *Core) Describe(feed TableDescriber) {
 	r := c.recorder
 	r.describer = feed
 	r.atOpen = c.checkpoint.only("tables", "resume").clone()
+	r.restartResyncs()
 	r.end()
 	r.request()
 	r.recordKeyLinks()

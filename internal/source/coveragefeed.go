@@ -29,8 +29,12 @@ type TableDescriber interface {
 type TableCoverage struct {
 	// Topic is empty if the table is not captured, or shares its topic, so that no captured view can read it.
 	Topic string
+	// Rows is zero if the table is not captured, or has no key.
+	Rows coverage.Rows
 	// NeedsSnapshot is set if the log lacks rows or changes until a snapshot has ended.
 	NeedsSnapshot bool
+	// MissedChanges is set if the stream may have omitted changes while the table already needed a snapshot.
+	MissedChanges bool
 	// NotStreamed is set if the stream omits some kinds of changes.
 	NotStreamed bool
 	// SkipsRows is set if the source starts to capture tables without their existing rows.
@@ -43,6 +47,13 @@ type TableCoverage struct {
 	Collations map[string]coverage.Collation
 	// TimeZone is the database's name for its default time zone.
 	TimeZone string
+}
+
+// Reread describes a snapshot whose rows are all committed, and whose deletions follow.
+type Reread struct {
+	coverage.Rows
+	// HasForeignRows is set if the snapshot has left rows of another source.
+	HasForeignRows bool
 }
 
 // SyncPoint is the result of CoverageFeed.Sync.

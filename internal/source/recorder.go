@@ -26,11 +26,12 @@ type recorder struct {
 	atOpen    document          // the checkpoint at which it opened, until all of its tables have been examined
 	topics    map[string]string // by table name
 	tables    map[string]string // the inverse of topics
+	resyncs   map[coverage.Rows]resyncProgress
 }
 
 // topicHistory describes what other sources and earlier releases have captured, by topic.
 type topicHistory struct {
-	hasRows map[string]bool
+	hasRows map[coverage.Rows]bool
 	since   map[string]int64 // the highest coverage.Record.Since of another source
 }
 
@@ -77,7 +78,7 @@ func (r *recorder) concerns(b *Batch) bool {
 			return true
 		}
 	}
-	return r.atOpen != nil || len(b.Tables) > 0 || len(b.ForeignRows) > 0 ||
+	return r.atOpen != nil || len(b.Tables) > 0 || b.Reread != nil ||
 		bytes.Contains(b.Patch, []byte(`"tables"`)) || bytes.Contains(b.Patch, []byte(`"part"`))
 }
 
@@ -105,19 +106,20 @@ func (r *recorder) examineBatch(checkpoint document, b *Batch, at moment) error 
 		r.examine(next, names, at)
 	}
 	r.examineReadAhead(b.Events, at)
-	r.examineForeignRows(b.ForeignRows, at.now)
+	if b.Reread != nil {
+		r.examineForeignRows(b.Reread, at.now)
+		r.examineReread(b.Reread.Rows)
+	}
 	return nil
 }
 
-// examineForeignRows records a Batch.ForeignRows. The snapshot's span is still open, so a closing needs no offset.
-func (r *recorder) examineForeignRows(byTopic map[string]bool, now time.Time) {
-	for topic, found := range byTopic {
-		id := spanID{coverage.CaptureKey(topic, r.sourceID), coverage.ForeignRows}
-		if found && r.tables[topic] != "" {
-			r.open(id, now.UnixNano())
-		} else if r.isOpen(id) {
-			r.close(id, now, 0)
-		}
+// examineForeignRows records Reread.HasForeignRows. The snapshot's span is still open, so a closing needs no offset.
+func (r *recorder) examineForeignRows(reread *Reread, now time.Time) {
+	id := spanID{coverage.CaptureKey(reread.Topic, r.sourceID), coverage.ForeignRows}
+	if reread.HasForeignRows && r.tables[reread.Topic] != "" {
+		r.open(id, now.UnixNano())
+	} else if r.isOpen(id) {
+		r.close(id, now, 0)
 	}
 }
 
@@ -168,6 +170,9 @@ func (r *recorder) examine(checkpoint document, names []string, at moment) {
 			r.tables[t.Topic] = name
 			r.examineTable(name, t, at)
 		}
+		if t.Rows != (coverage.Rows{}) {
+			r.examineResync(name, t)
+		}
 	}
 }
 
@@ -191,7 +196,7 @@ func (r *recorder) examineTable(name string, t TableCoverage, at moment) {
 		r.untilHeartbeat[spanID{key, coverage.ReadAhead}] = at.heartbeat
 	}
 	skipped := !t.NeedsSnapshot && r.skipsSnapshot(name, t, isNew)
-	startsEmpty := !r.history.hasRows[t.Topic] && (t.NeedsSnapshot || skipped)
+	startsEmpty := !r.history.hasRows[coverage.Rows{Topic: t.Topic}] && (t.NeedsSnapshot || skipped)
 	wasReading := isActive(coverage.Initial) || isActive(coverage.Snapshot) || isActive(coverage.Gap) ||
 		isNew && r.atOpen.object("tables").object(name).has("unread", "true")
 	if t.NeedsSnapshot && !t.NotStreamed && !wasReading {

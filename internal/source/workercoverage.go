@@ -23,7 +23,7 @@ type storedCoverage struct {
 func loadCoverage(ctx context.Context, log streamReader, sourceID string) (storedCoverage, error) {
 	s := storedCoverage{
 		records: map[string]*coverage.Record{},
-		history: topicHistory{hasRows: map[string]bool{}, since: map[string]int64{}},
+		history: topicHistory{hasRows: map[coverage.Rows]bool{}, since: map[string]int64{}},
 	}
 	_, end, err := log.Head(ctx, []byte(event.Tables), nil)
 	if err != nil {
@@ -37,13 +37,15 @@ func loadCoverage(ctx context.Context, log streamReader, sourceID string) (store
 // add reads a stream of event.Tables, if it concerns a source.
 func (s *storedCoverage) add(ctx context.Context, log streamReader, head event.StreamHead, sourceID string) error {
 	key := string(head.Key)
-	if topic, prefix, _ := strings.Cut(key, "/"); prefix == "" && !strings.HasPrefix(key, coverage.KeyPrefix) {
-		rows, _, err := log.Streams([]byte(topic), nil, nil, false, 1)
-		s.history.hasRows[topic] = len(rows) > 0
+	if topic, prefix, _ := strings.Cut(key, "/"); !strings.HasPrefix(key, coverage.KeyPrefix) {
+		rows, _, err := log.Streams([]byte(topic), []byte(prefix), nil, false, 1)
+		s.history.hasRows[coverage.Rows{Topic: topic, KeyPrefix: prefix}] = len(rows) > 0
 		return err
 	}
 	topic, owner, isCapture := coverage.SplitCaptureKey(key)
-	if !isCapture && key != coverage.SourceKey(sourceID) {
+	_, resyncOwner, isResync := coverage.SplitResyncKey(key)
+	isOwn := key == coverage.SourceKey(sourceID) || isResync && resyncOwner == sourceID
+	if !isCapture && !isOwn {
 		return nil
 	}
 	data, err := loadNewest(ctx, log, head)

@@ -292,7 +292,7 @@ var plan = map[string][]string{
 	"internal/source/kafka":              {"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"},
 	"internal/source/mysql":              {"internal/event/coverage", "internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"},
 	// cdc maps row changes to events for any SQL database.
-	"internal/source/cdc": {"internal/source", "internal/resource", "internal/event"},
+	"internal/source/cdc": {"internal/source", "internal/resource", "internal/event", "internal/event/coverage"},
 	// removes secrets from errors
 	"internal/base/redact": {},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.

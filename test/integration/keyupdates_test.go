@@ -43,57 +43,75 @@ func TestReceiptNamesUpdatedKey(t *testing.T) {
 	}
 }
 
-// A migration changes a key without a logged update. Only the receipts of the two streams involved warn.
+// Keys change without a logged update. Two rows swap theirs, so that the resync finds no new or deleted row.
 func TestReceiptWarnsAfterMissedKeyUpdate(t *testing.T) {
 	t.Parallel()
-	d := startDatabase(t, "postgres")
+	for engine, swap := range map[string]string{
+		"postgres": "alter table items alter id type int using 3 - id",
+		"mysql":    "set sql_log_bin = 0; update items set id = -id; update items set id = 3 + id; set sql_log_bin = 1",
+	} {
+		t.Run(engine, func(t *testing.T) { testMissedKeyUpdate(t, engine, swap) })
+	}
+}
+
+func testMissedKeyUpdate(t *testing.T, engine, swap string) {
+	d := startDatabase(t, engine)
 	db := d.open(t)
+	db.SetMaxOpenConns(1)
 	n := testcluster.StartNode(t, databaseSources())
-	prefixes := map[string]string{"own": "", "shared": "items/"} // by topic
+	prefixes := map[string]string{"own": "", "shared": "items/"} // by source and topic
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	run := func(statements string) {
 		t.Helper()
-		if _, err := db.Exec(statements); err != nil {
-			t.Fatal(err)
+		for statement := range strings.SplitSeq(statements, ";") {
+			_, err := db.Exec(statement)
+			check(err)
 		}
 	}
-	await := func(key string, revision uint64) {
+	drainAfter := func(key string, revision uint64) { // a drain ends the snapshots
 		t.Helper()
-		for topic, prefix := range prefixes {
-			testkit.Eventually(t, key+" is captured in "+topic, func() bool {
-				head, err := n.Client().Head(t.Context(), topic, prefix+key)
+		for name, prefix := range prefixes {
+			testkit.Eventually(t, key+" is captured in "+name, func() bool {
+				head, err := n.Client().Head(t.Context(), name, prefix+key)
 				return err == nil && head.Revision >= revision
 			})
+			check(n.Client().PauseSource(t.Context(), name, true))
+			check(n.Client().ResumeSource(t.Context(), name, false))
 		}
 	}
-	run("create table items (id int primary key); insert into items values (1), (3)")
+	expectWarnings := func(byKey map[string]int) {
+		t.Helper()
+		for topic, prefix := range prefixes {
+			for key, want := range byKey {
+				all, err := n.Client().Erase(t.Context(), topic, []string{prefix + key}, client.EraseOptions{DryRun: true})
+				check(err)
+				if got := all[0].Holders; len(got) != want {
+					t.Errorf("the receipt of %s in %s has the holders %v, want %d", key, topic, got, want)
+				}
+			}
+		}
+	}
+	run("create table items (id int primary key, name text); insert into items values (1, 'ann'), (2, 'bob')")
 	for name, table := range map[string]string{"own": "items", "shared": "*"} {
-		const definition = `{kind: source, name: %s, topic: %[1]s, postgres: {url: %q, tables: [%q]}}`
-		applyAll(t, n, fmt.Sprintf(definition, name, d.url, table))
+		const definition = `{kind: source, name: %s, topic: %[1]s, %s: {url: %q, tables: [%q]}}`
+		applyAll(t, n, fmt.Sprintf(definition, name, engine, d.url, table))
 	}
-	await("3", 1)
-	run("insert into items values (4)")
-	await("4", 1)
-	for name := range prefixes { // a drain ends the first snapshot
-		if err := n.Client().PauseSource(t.Context(), name, true); err != nil {
-			t.Fatal(err)
-		}
-	}
-	run("alter table items alter id type int using case id when 1 then 2 else id end")
+	drainAfter("2", 1)
+	expectWarnings(map[string]int{"1": 0, "2": 0})
+
+	run(swap)
 	for name := range prefixes {
-		if err := n.Client().ResumeSource(t.Context(), name, false); err != nil {
-			t.Fatal(err)
+		if engine == "mysql" { // PostgreSQL's catalog shows the rewrite
+			check(n.Client().ResyncSource(t.Context(), name))
 		}
 	}
-	await("1", 2)
-	for topic, prefix := range prefixes {
-		for key, warnings := range map[string]int{"1": 1, "2": 1, "3": 0, "4": 0} {
-			all, err := n.Client().Erase(t.Context(), topic, []string{prefix + key}, client.EraseOptions{DryRun: true})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := all[0].Holders; len(got) != warnings {
-				t.Errorf("the receipt of %s in %s has the holders %v, want %d", key, topic, got, warnings)
-			}
-		}
-	}
+	drainAfter("2", 2)
+	run("insert into items values (3, 'carl')")
+	drainAfter("3", 1)
+	expectWarnings(map[string]int{"1": 1, "2": 1, "3": 0})
 }

@@ -11,6 +11,7 @@
 //	@spans/source/ID           the spans of all of a source's tables, such as an outage
 //	@spans/capture/TOPIC/ID    the spans and collations of the table that a source captures into a topic
 //	@spans/import/TOPIC        the spans of imports
+//	@resyncs/TOPIC/[TABLE/]ID  the rows of a table whose changes a source may have missed
 //
 // A record lists its stream's open spans and the latest closed ones, and has one span that encloses all earlier ones. An
 // [Index] that has read every record knows each span exactly. After a trim, it reports the enclosing span instead.
@@ -77,6 +78,8 @@ type Record struct {
 	// KeyLinksFrom is set in the record of a SourceKey. From this offset on, the key updates that Source has captured are
 	// in event.KeyLinks.
 	KeyLinksFrom uint64 `json:"key_links_from,omitempty"`
+	// Resync is set in the record of a ResyncKey.
+	Resync Resync `json:"resync,omitzero"`
 	// Collations has the columns of a PostgreSQL table that do not use the database's default collation, which is
 	// deterministic, or those of a MySQL table with one of the flags. It is nil if they are unknown.
 	Collations map[string]Collation `json:"collations,omitzero"`

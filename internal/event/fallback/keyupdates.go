@@ -41,8 +41,9 @@ var counterparts = map[string]string{
 // sourceEventID matches the IDs that a source generates, and captures the writer's prefix and the counter.
 var sourceEventID = regexp.MustCompile(`^([a-z2-7]{13}-)([0-9a-z]{1,12})$`)
 
-// IsSourceEventID reports whether an ID has the form of those that a source generates.
-func IsSourceEventID(id []byte) bool { return sourceEventID.Match(id) }
+func isRow(e *logscan.Event) bool {
+	return slices.ContainsFunc(rowTypes, func(typ []byte) bool { return bytes.Equal(typ, e.Type) })
+}
 
 // KeyUpdates finds the key updates that have no links. Each is a deletion and an insertion in one commit, with
 // consecutive IDs and the same time. Changes to two unrelated rows can look the same.
@@ -51,16 +52,21 @@ type KeyUpdates struct {
 	read       logscan.ReadFunc
 	removed    event.TopicRemoval
 	linkedFrom map[string]uint64
+	isLate     func() bool
+	// hasResync caches the result of mayHaveResync.
+	hasResync func() bool
 	// startsUnlinked reports whether isUnlinked applies to the topic's oldest row event.
 	startsUnlinked func() (bool, error)
 }
 
 // NewKeyUpdates returns the search for the topic that has lost the given events. linkedFrom has each source's
-// coverage.Record.KeyLinksFrom. The search must not outlive ctx.
+// coverage.Record.KeyLinksFrom. isLate ends long searches. The search must not outlive ctx.
 func NewKeyUpdates(
 	ctx context.Context, read logscan.ReadFunc, removed event.TopicRemoval, linkedFrom map[string]uint64,
+	isLate func() bool,
 ) *KeyUpdates {
-	k := &KeyUpdates{read: read, removed: removed, linkedFrom: linkedFrom}
+	k := &KeyUpdates{read: read, removed: removed, linkedFrom: linkedFrom, isLate: isLate}
+	k.hasResync = sync.OnceValue(func() bool { return k.mayHaveResync(ctx) })
 	k.startsUnlinked = sync.OnceValues(func() (bool, error) {
 		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(removed.Topic), Types: rowTypes, Stale: true}
 		oldest, err := logscan.First(ctx, read, spec)
@@ -76,9 +82,8 @@ func (k *KeyUpdates) isNeeded(ctx context.Context, stream event.ReadSpec) (bool,
 		if err != nil {
 			return false, err
 		}
-		isRow := slices.ContainsFunc(rowTypes, func(typ []byte) bool { return bytes.Equal(typ, e.Type) })
 		switch {
-		case !isRow || !IsSourceEventID(e.ID): // imported entities can precede the captured ones
+		case !isRow(e) || !sourceEventID.Match(e.ID): // imported entities can precede the captured ones
 		case k.isUnlinked(e):
 			return true, nil
 		default:
@@ -95,8 +100,8 @@ func (k *KeyUpdates) isUnlinked(e *logscan.Event) bool {
 }
 
 // Find returns the keys to or from which a stream's row appears to have moved. The result is incomplete if isLate ends
-// the search, or if an event of an update may have been removed.
-func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (keys []string, complete bool) {
+// the search, if an event of an update may have been removed, or if a resync may have hidden one.
+func (k *KeyUpdates) Find(ctx context.Context, key string) (keys []string, complete bool) {
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(k.removed.Topic), Key: []byte(key), Stale: true}
 	if needed, err := k.isNeeded(ctx, spec); !needed {
 		return nil, err == nil
@@ -106,10 +111,13 @@ func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (
 	exists := false
 	for e, err := range logscan.Events(ctx, k.read, spec) {
 		examined++
-		if err != nil || examined > shortStreamEvents && isLate() {
+		if err != nil || examined > shortStreamEvents && k.isLate() {
 			return keys, false
 		}
 		if e.Revision > revision+1 && !startsRow(e) {
+			complete = false
+		}
+		if complete && k.isUnlinked(e) && k.hasResync() {
 			complete = false
 		}
 		revision = e.Revision
@@ -118,7 +126,7 @@ func (k *KeyUpdates) Find(ctx context.Context, key string, isLate func() bool) (
 		if counterparts[string(e.Type)] == "" || isUpdate || !k.isUnlinked(e) {
 			continue
 		}
-		if isLate() {
+		if k.isLate() {
 			return keys, false
 		}
 		other, certain := k.otherEvent(ctx, e)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -100,14 +101,15 @@ func (s *Streams) hasForeignRows(ctx context.Context, t *Table, before uint64) (
 	return false, nil
 }
 
-// reportForeignRows queues the Batch.ForeignRows of a snapshot that began at an offset.
-// Those rows are not deleted, because they may come from another database.
-func (s *Streams) reportForeignRows(ctx context.Context, t *Table, since uint64) error {
+// reportReread queues the Batch.Reread of a snapshot that began at an offset.
+// The rows of other sources are not deleted, because they may come from another database.
+func (s *Streams) reportReread(ctx context.Context, t *Table, since uint64) error {
 	found, err := s.hasForeignRows(ctx, t, since)
 	if err != nil {
 		return err
 	}
-	b := source.Batch{ForceCheckpoint: true, Patch: Patch{}.Bytes(), ForeignRows: map[string]bool{t.topic: found}}
+	reread := &source.Reread{Rows: coverage.Rows{Topic: t.topic, KeyPrefix: t.prefix}, HasForeignRows: found}
+	b := source.Batch{ForceCheckpoint: true, Patch: Patch{}.Bytes(), Reread: reread}
 	_, err = s.Queue.Put(ctx, b, 0)
 	return err
 }
@@ -139,7 +141,7 @@ func isDeletion(typ string) bool { return typ == TypeDeleted || typ == resource.
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
 func (s *Streams) DeleteStale(ctx context.Context, rel *Relation, since uint64, to Translator, at Position) error {
-	if err := s.reportForeignRows(ctx, s.Keyed(rel), since); err != nil {
+	if err := s.reportReread(ctx, s.Keyed(rel), since); err != nil {
 		return err
 	}
 	stale := s.Stale(ctx, rel, since)

@@ -18,8 +18,10 @@ func (f *feed) DescribeTable(name string, entry []byte) source.TableCoverage {
 	}
 	var state tableState
 	err := json.Unmarshal(entry, &state)
-	t := f.connector.rows.CoverageOf(f.connector.resource, &cdc.Relation{Schema: table.schema, Table: table.name})
+	rel := &cdc.Relation{Schema: table.schema, Table: table.name}
+	t := f.connector.rows.CoverageOf(f.connector.resource, rel, len(state.Key) > 0)
 	t.NeedsSnapshot = err != nil || state.NeedsSnapshot || state.RepeatSnapshot
+	t.MissedChanges = state.RepeatSnapshot || state.Rescheduled
 	t.NotStreamed = state.Legacy
 	t.Collations = state.collations()
 	t.TimeZone = f.server.timeZone()

@@ -244,6 +244,7 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 	switch {
 	case reason != "" && !s.connector.outbox:
 		now.NeedsSnapshot, now.ResumeKey, now.RepeatSnapshot = true, nil, false
+		now.Rescheduled = was.NeedsSnapshot
 		now.Explained = now.Explained || !s.catalog.lists(e.table)
 		s.expedite(e.name)
 	case was.same(now):

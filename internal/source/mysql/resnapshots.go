@@ -98,6 +98,10 @@ func (f *feed) markStale(name string, o *outcome) bool {
 	case f.reading == m || m.ResumeKey != nil:
 		m.RepeatSnapshot = true // in place, because a new state would restart the snapshot
 	default:
+		if !m.Rescheduled {
+			m.Rescheduled = true
+			o.set("tables", name, *m)
+		}
 		return false
 	}
 	o.set("tables", name, *m)
@@ -153,7 +157,7 @@ func (f *feed) onUnseenXA(name string) patch {
 	states := patch{}
 	for name, was := range f.checkpoint.Tables {
 		now := *was
-		now.NeedsSnapshot, now.ResumeKey = true, nil
+		now.NeedsSnapshot, now.ResumeKey, now.Rescheduled = true, nil, was.NeedsSnapshot
 		f.setState(name, &now)
 		states[name] = now
 	}

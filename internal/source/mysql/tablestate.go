@@ -36,6 +36,8 @@ type tableState struct {
 	NeedsSnapshot bool `json:"unread"`
 	// RepeatSnapshot requests another snapshot after the current one, whose earlier rows may be out of date.
 	RepeatSnapshot bool `json:"again"`
+	// Rescheduled is set if a pending snapshot has been requested again, because the stream has omitted changes.
+	Rescheduled bool `json:"rescheduled,omitempty"`
 	// Explained reports that the stream has shown why the pending snapshot may delete most rows.
 	Explained bool `json:"explained"`
 	// ResumeKey is the key of the last row that the snapshot has read.

@@ -18,7 +18,7 @@ func (f *feed) openCoverage(ctx context.Context) error {
 	omitted, err := c.publications.omittedOperations(ctx, f.sql, false)
 	f.covered = map[string]coveredTable{}
 	for _, t := range f.tables {
-		described := c.rows.CoverageOf(c.source, &cdc.Relation{Schema: t.schema, Table: t.name})
+		described := c.rows.CoverageOf(c.source, &cdc.Relation{Schema: t.schema, Table: t.name}, t.keyed())
 		described.NotStreamed = !t.hasIdentity || f.legacy(t) || len(omitted) > 0
 		described.SnapshotLeads = !t.keyed()
 		described.TimeZone = f.sql.defaultZone
