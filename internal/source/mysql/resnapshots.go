@@ -84,7 +84,7 @@ func (f *feed) expedite(name string) {
 }
 
 // markStale requests a snapshot that sees the current transaction, without interrupting a running one. It reports
-// whether it changed the table's state, which it adds to o. The caller holds merger.mu.
+// whether it has scheduled one, and adds any change of the table's state to o. The caller holds merger.mu.
 func (f *feed) markStale(name string, o *outcome) bool {
 	f.merger.unfinished = true
 	m := f.checkpoint.Tables[name]

@@ -37,6 +37,7 @@ type tableState struct {
 	// RepeatSnapshot requests another snapshot after the current one, whose earlier rows may be out of date.
 	RepeatSnapshot bool `json:"again"`
 	// Rescheduled is set if a pending snapshot has been requested again, because the stream has omitted changes.
+	// It matters only during the first snapshot, so nothing clears it.
 	Rescheduled bool `json:"rescheduled,omitempty"`
 	// Explained reports that the stream has shown why the pending snapshot may delete most rows.
 	Explained bool `json:"explained"`

@@ -38,7 +38,8 @@ func (f *feed) DescribeTable(name string, entry []byte) source.TableCoverage {
 	var state tableState
 	err := json.Unmarshal(entry, &state)
 	t := f.covered[name]
-	t.NeedsSnapshot = err != nil || state.NeedsSnapshot || state.Published == interrupted
+	t.MissedChanges = state.Published == interrupted
+	t.NeedsSnapshot = err != nil || state.NeedsSnapshot || t.MissedChanges
 	if l := f.catalog.entry(t.name).layout; l != nil {
 		t.Collations = l.collations
 	}
