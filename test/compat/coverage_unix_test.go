@@ -132,21 +132,26 @@ func startCoveredNode(t *testing.T, data string, options ...node.Option) *testcl
 
 // recordedCauses formats the causes in a topic's newest coverage record.
 func recordedCauses(t *testing.T, n *testcluster.Node, topic string) string {
+	return fmt.Sprint(slices.Sorted(maps.Keys(newestRecord(t, n, coverage.TopicKey(topic)).Removals)))
+}
+
+// newestRecord returns the coverage record with a key, which is empty if there is none.
+func newestRecord(t *testing.T, n *testcluster.Node, key string) coverage.Record {
 	reader, err := n.Host().Local(1).Read(t.Context(), event.ReadSpec{
-		Scope: event.ScopeStream, Topic: []byte(event.Tables), Key: []byte(coverage.TopicKey(topic)),
+		Scope: event.ScopeStream, Topic: []byte(event.Tables), Key: []byte(key),
 		From: event.Point{Kind: event.End}, Backwards: true, Limit: 1,
 	})
 	must(t, err)
 	defer reader.Close()
-	batch, err := reader.Next(t.Context())
+	batch, _ := reader.Next(t.Context())
 	if len(batch.Events) == 0 {
-		return fmt.Sprint("missing: ", err)
+		return coverage.Record{}
 	}
 	var e eventwire.Recorded
 	must(t, eventwire.DecodeRecorded(batch.Events[0], &e))
 	record, err := coverage.Parse(e.Key, e.Data)
 	must(t, err)
-	return fmt.Sprint(slices.Sorted(maps.Keys(record.Removals)))
+	return record
 }
 
 // coveredLog is a client whose calls must succeed.

@@ -86,6 +86,8 @@ func startRecording(t *testing.T, r release, data string) (n *testcluster.Node, 
 // spanCount is the number of spans that writeSpans records. Span i lasts from second 10*i for five seconds.
 const spanCount = 8
 
+var resyncKey = coverage.ResyncKey(coverage.Rows{Topic: "gone", KeyPrefix: "items/"}, "id")
+
 // writeSpans writes the records of a deleted source that has captured the topic gone.
 func writeSpans(t *testing.T, n *testcluster.Node) {
 	write := func(key string, r coverage.Record) {
@@ -93,6 +95,7 @@ func writeSpans(t *testing.T, n *testcluster.Node) {
 		must(t, err)
 	}
 	write(coverage.SourceKey("id"), coverage.Record{Resolved: time.Now().UnixMilli()})
+	write(resyncKey, coverage.Record{Resync: coverage.Resync{UpTo: 7}})
 	record := coverage.Record{Source: "shop", Collations: map[string]coverage.Collation{"name": {Name: "C"}}}
 	for i := range int64(spanCount) {
 		record = record.Next()
@@ -102,8 +105,12 @@ func writeSpans(t *testing.T, n *testcluster.Node) {
 	}
 }
 
-// expectTrimmedSpans checks that a trim has kept the latest spans of writeSpans, and a summary of the others.
+// expectTrimmedSpans checks that a trim has kept the resync and the latest spans of writeSpans, and a summary of the
+// other spans.
 func expectTrimmedSpans(t *testing.T, n *testcluster.Node) {
+	if got := newestRecord(t, n, resyncKey).Resync; got.UpTo != 7 {
+		t.Errorf("the resync is %+v, want one up to offset 7", got)
+	}
 	const last = 10 * (spanCount - 1)
 	for second, want := range map[int64]coverage.Reason{1: coverage.Summarized, last: coverage.Snapshot, last + 5: ""} {
 		if got := n.Coverage(1).Reason("gone", time.Unix(second, 0)); got != want {
