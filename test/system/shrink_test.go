@@ -15,8 +15,8 @@ import (
 
 const (
 	violationPrefix = "violation of "
-	// scenarioTimeout ends a scenario whose virtual clock has stopped.
-	scenarioTimeout = 5 * time.Minute
+	// scenarioTimeout ends a scenario that runs forever although its virtual clock advances.
+	scenarioTimeout = 45 * time.Minute
 )
 
 var violationPattern = regexp.MustCompile(violationPrefix + `([^:]+):`)

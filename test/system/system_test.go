@@ -54,7 +54,10 @@ func TestScenario(t *testing.T) {
 		t.Skip("it needs -scenario")
 	}
 	sc := mustParse(t, *scenarioText)
+	var w watchdog
+	go w.watch(t.Context(), reportStoppedClock)
 	testcluster.Run(t, func(t *testing.T) {
+		go w.feed(t.Context())
 		s := start(t, sc.shape)
 		defer s.stopApplication()
 		for _, st := range sc.steps {
