@@ -79,7 +79,7 @@ func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearc
 		return err
 	}
 	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
-	s.unlinked = fallback.NewKeyUpdates(ctx, w.Log.Read, s.removed, linkedFrom, isLate)
+	s.unlinked = fallback.NewKeyUpdates(ctx, w.Log.Read, topic, linkedFrom, isLate)
 	return nil
 }
 

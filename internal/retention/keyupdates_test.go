@@ -104,8 +104,9 @@ func TestRowCopiesAfterKeyUpdate(t *testing.T) {
 		}
 		x.remove(eraseRequest{Topic: "t", Key: "new", Erase: true})
 		l := Lineage{Read: x.w.Log.Read}
-		if got := l.copiesOfRow(t.Context(), e, nil); len(got) != 1 || !strings.Contains(got[0].Reason, "stream t/old ") {
-			t.Errorf("upgraded %t: got %v, want only t/old", upgraded, got)
+		got := fmt.Sprint(l.copiesOfRow(t.Context(), e, nil))
+		if !strings.Contains(got, "stream t/old ") || strings.Contains(got, "t/new") || e.RowKeysIncomplete == upgraded {
+			t.Errorf("upgraded %t: got %s, want only t/old, and a warning unless upgraded", upgraded, got)
 		}
 	}
 }
@@ -157,22 +158,18 @@ func TestKeyUpdatesOfEarlierRelease(t *testing.T) {
 	x.commit(x.change("gone", "RowDeleted"))
 	x.commit(x.change("bob", "RowInserted"))
 	x.commit(x.change("last", "RowDeleted"))
-	x.expectReceipt(preview("ann"), false, "old")
+	x.expectReceipt(preview("ann"), true, "old")
 	x.upgrade()
 	x.ids = 1000
 	x.commit(x.change("bystander", "RowDeleted").With(x.change("carl", "RowInserted")))
-	x.expectReceipt(preview("ann"), false, "old")
-	x.expectReceipt(preview("old"), false, "ann")
-	for _, key := range []string{"gone", "bob", "last", "bystander", "carl"} {
-		x.expectReceipt(preview(key), false)
-	}
+	x.expectReceipt(preview("ann"), true, "old")
+	x.expectReceipt(preview("old"), true, "ann")
+	x.expectWarnings(true, "gone", "bob", "last", "bystander")
+	x.expectWarnings(false, "carl")
 
 	x.compact("ann")
-	x.expectReceipt(preview("ann"), true)
-	x.expectReceipt(preview("old"), true)
-	for _, key := range []string{"gone", "bob", "bystander", "carl"} {
-		x.expectReceipt(preview(key), false)
-	}
+	x.expectWarnings(true, "ann", "old")
+	x.expectWarnings(false, "carl")
 }
 
 func TestEntityKeyUpdatesOfEarlierRelease(t *testing.T) {
@@ -183,10 +180,9 @@ func TestEntityKeyUpdatesOfEarlierRelease(t *testing.T) {
 	x.commit(x.change("bob", "upsert"))
 	x.commit(x.change("bystander", "delete").With(x.change("bob", "upsert")))
 	x.upgrade()
-	x.expectReceipt(preview("ann"), false, "old")
-	x.expectReceipt(preview("old"), false, "ann")
-	x.expectReceipt(preview("gone"), false)
-	x.expectReceipt(preview("bob"), false)
+	x.expectReceipt(preview("ann"), true, "old")
+	x.expectReceipt(preview("old"), true, "ann")
+	x.expectWarnings(true, "gone", "bob")
 }
 
 // After a rollback, a source corrects its record only when it connects.
@@ -200,10 +196,10 @@ func TestKeyUpdatesDuringRollback(t *testing.T) {
 
 	x.links, heartbeat.Writer = false, "earlier"
 	x.updateKey("old", "ann")
-	x.expectReceipt(preview("ann"), false, "old")
+	x.expectReceipt(preview("ann"), true, "old")
 	x.upgrade()
 	heartbeat.Recorder = heartbeat.Writer
-	x.expectReceipt(preview("ann"), false, "old")
+	x.expectReceipt(preview("ann"), true, "old")
 }
 
 func TestRowRemovedByEarlierRelease(t *testing.T) {
@@ -211,7 +207,6 @@ func TestRowRemovedByEarlierRelease(t *testing.T) {
 		x := newCapture(t)
 		x.define("")
 		x.updateKey("old", "ann")
-		x.commit(x.change("bob", "RowInserted"))
 		earlier := event.Erasure{Topic: "t", Key: "ann", First: 1, End: 2, Requested: x.clock.Now()}
 		if erased {
 			earlier.Due = earlier.Requested
@@ -220,6 +215,7 @@ func TestRowRemovedByEarlierRelease(t *testing.T) {
 		x.commit(tombstone.With(event.NewErasure(newID(), &earlier)))
 		x.round(time.Second)
 		x.upgrade()
+		x.commit(x.change("bob", "RowInserted"))
 		for range 2 {
 			x.expectReceipt(eraseRequest{Key: "ann", Cause: event.CauseNamed}, true)
 			x.expectReceipt(eraseRequest{Key: "bob", Cause: event.CauseNamed}, false)
@@ -251,7 +247,8 @@ func TestIncompleteKeySearchIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			x := newCapture(t)
 			x.updateKey("old", "ann")
-			x.commit(x.change("bob", "RowRead"))
+			x.upgrade()
+			x.commit(x.change("bob", "RowInserted"))
 			var q eraseRequest
 			obstruct(x, &q)
 			for key, warns := range map[string]bool{"ann": true, "bob": false} {

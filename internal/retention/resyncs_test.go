@@ -3,7 +3,6 @@ package retention
 import (
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
@@ -104,21 +103,26 @@ func TestResyncedRowWhoseEventsHaveExpired(t *testing.T) {
 	x.expectWarnings(false, "eve")
 }
 
-func TestResyncOfEarlierRelease(t *testing.T) {
+// An earlier release skips the update of the key old to ann with --accept-history, which leaves no trace in the log.
+func TestGapAcceptedByEarlierRelease(t *testing.T) {
 	for _, types := range eventTypes {
-		for _, trace := range []string{types.read, types.deleted} {
-			x := newCapture(t)
-			x.snapshot(types.read, "old")
-			x.commit(x.change("old", types.updated))
-			x.expectWarnings(false, "old")
-			x.snapshot(trace, "old")
-			x.snapshot(types.read, "ann")
-			x.upgrade()
-			x.commit(x.change("carl", types.inserted))
-			x.expectWarnings(true, "ann", "old")
-			x.expectWarnings(false, "carl")
-		}
+		x := newCapture(t)
+		x.snapshot(types.read, "old")
+		x.upgrade()
+		x.commit(x.change("ann", types.updated))
+		x.commit(x.change("carl", types.inserted))
+		x.expectWarnings(true, "ann", "old")
+		x.expectWarnings(types.inserted == types.updated, "carl")
 	}
+}
+
+func TestTableAddedToTopicOfEarlierRelease(t *testing.T) {
+	x := newCapture(t)
+	x.snapshot("RowRead", "a/ann")
+	x.upgrade()
+	x.snapshot("RowRead", "b/ann")
+	x.expectWarnings(true, "a/ann")
+	x.expectWarnings(false, "b/ann")
 }
 
 func TestRowWithoutEvents(t *testing.T) {
@@ -133,20 +137,5 @@ func TestRowWithoutEvents(t *testing.T) {
 		x.w.IsOrphanedCursor = func(string) bool { return true }
 		x.expire()
 		x.expectWarnings(captured, "ann")
-	}
-}
-
-func TestUnfinishedSearchForResyncsWarns(t *testing.T) {
-	for _, upgraded := range []bool{false, true} {
-		x := newCapture(t)
-		if upgraded {
-			x.upgrade()
-		}
-		for i := range 300 {
-			x.snapshot("RowRead", strconv.Itoa(i))
-		}
-		x.expectWarnings(false, "0")
-		late := &keySearch{deadline: x.clock.Now().Add(-time.Second)}
-		x.expectReceipt(eraseRequest{Key: "0", Dry: true, keySearch: late}, !upgraded)
 	}
 }

@@ -53,8 +53,8 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 	}
 	if e.RowKeysIncomplete {
 		add(e.Topic, fmt.Sprintf("the key updates of stream %s could not be traced completely: "+
-			"the source may have missed one (as before a resync), there are too many updates, "+
-			"or events are unreadable or gone; "+
+			"the source may have missed one (as before a resync), release 0.5 or earlier captured the table, "+
+			"there are too many updates, or events are unreadable or gone; "+
 			"if the row has had other keys, erase their streams too, unless you already have", usertext.ShellWord(e.Name())))
 	}
 	for _, c := range changes {

@@ -9,7 +9,6 @@
 //	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy, Removal
 //	the release that created a cluster     meta.Shard.CreatedLevel     CreatedLevel
 //	the update of a row's key              event.KeyLinks              KeyUpdates
-//	a resync of a table                    coverage.Resync             KeyUpdates
 package fallback
 
 import (

@@ -50,25 +50,21 @@ func isRow(e *logscan.Event) bool {
 // It is safe for concurrent use.
 type KeyUpdates struct {
 	read       logscan.ReadFunc
-	removed    event.TopicRemoval
+	topic      string
 	linkedFrom map[string]uint64
 	isLate     func() bool
-	// hasResync caches the result of mayHaveResync.
-	hasResync func() bool
 	// startsUnlinked reports whether isUnlinked applies to the topic's oldest row event.
 	startsUnlinked func() (bool, error)
 }
 
-// NewKeyUpdates returns the search for the topic that has lost the given events. linkedFrom has each source's
-// coverage.Record.KeyLinksFrom. isLate ends long searches. The search must not outlive ctx.
+// NewKeyUpdates returns the search for a topic. linkedFrom has each source's coverage.Record.KeyLinksFrom. isLate ends
+// long searches. The search must not outlive ctx.
 func NewKeyUpdates(
-	ctx context.Context, read logscan.ReadFunc, removed event.TopicRemoval, linkedFrom map[string]uint64,
-	isLate func() bool,
+	ctx context.Context, read logscan.ReadFunc, topic string, linkedFrom map[string]uint64, isLate func() bool,
 ) *KeyUpdates {
-	k := &KeyUpdates{read: read, removed: removed, linkedFrom: linkedFrom, isLate: isLate}
-	k.hasResync = sync.OnceValue(func() bool { return k.mayHaveResync(ctx) })
+	k := &KeyUpdates{read: read, topic: topic, linkedFrom: linkedFrom, isLate: isLate}
 	k.startsUnlinked = sync.OnceValues(func() (bool, error) {
-		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(removed.Topic), Types: rowTypes, Stale: true}
+		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Types: rowTypes, Stale: true}
 		oldest, err := logscan.First(ctx, read, spec)
 		return oldest != nil && k.isUnlinked(oldest), err
 	})
@@ -99,10 +95,10 @@ func (k *KeyUpdates) isUnlinked(e *logscan.Event) bool {
 	return (!links || e.Offset < from) && sourceEventID.Match(e.ID)
 }
 
-// Find returns the keys to or from which a stream's row appears to have moved. The result is incomplete if isLate ends
-// the search, if an event of an update may have been removed, or if a resync may have hidden one.
+// Find returns the keys to or from which a stream's row appears to have moved. The result is incomplete for any row that
+// a source without links may have captured, because such a source recorded neither its resyncs nor its skipped changes.
 func (k *KeyUpdates) Find(ctx context.Context, key string) (keys []string, complete bool) {
-	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(k.removed.Topic), Key: []byte(key), Stale: true}
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(k.topic), Key: []byte(key), Stale: true}
 	if needed, err := k.isNeeded(ctx, spec); !needed {
 		return nil, err == nil
 	}
@@ -114,10 +110,8 @@ func (k *KeyUpdates) Find(ctx context.Context, key string) (keys []string, compl
 		if err != nil || examined > shortStreamEvents && k.isLate() {
 			return keys, false
 		}
-		if e.Revision > revision+1 && !startsRow(e) {
-			complete = false
-		}
-		if complete && k.isUnlinked(e) && k.hasResync() {
+		lacksPrevious := examined == 1 || e.Revision > revision+1
+		if k.isUnlinked(e) || lacksPrevious && !startsRow(e) {
 			complete = false
 		}
 		revision = e.Revision
@@ -129,26 +123,24 @@ func (k *KeyUpdates) Find(ctx context.Context, key string) (keys []string, compl
 		if k.isLate() {
 			return keys, false
 		}
-		other, certain := k.otherEvent(ctx, e)
-		if other != nil && !slices.Contains(keys, other.Key) {
+		if other := k.otherEvent(ctx, e); other != nil && !slices.Contains(keys, other.Key) {
 			keys = append(keys, other.Key)
 		}
-		complete = complete && certain
 	}
 	return keys, complete
 }
 
-// startsRow reports whether the events that precede e in its stream, if any, belong to another row.
+// startsRow reports whether the events that precede e, if any, belong to another row. An entity's upsert may be an update.
 func startsRow(e *logscan.Event) bool {
 	typ := string(e.Type)
-	return typ == rowInserted || typ == event.Tombstone || e.Begins && (typ == rowRead || typ == entityUpsert)
+	return typ == rowInserted || typ == event.Tombstone || typ == rowRead && (e.Revision == 1 || e.Begins)
 }
 
-// otherEvent returns the event that forms a key update with an insertion or a deletion, or nil.
-func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) (other *eventwire.Recorded, certain bool) {
+// otherEvent returns the event that forms a key update with an insertion or a deletion, or nil if it finds none.
+func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) *eventwire.Recorded {
 	own, err := e.Decode()
 	if err != nil || own.Time.IsZero() { // the events of a snapshot have no time
-		return nil, err == nil
+		return nil
 	}
 	parts := sourceEventID.FindSubmatch(e.ID)
 	counter, _ := strconv.ParseUint(string(parts[2]), 36, 64) // twelve digits fit
@@ -158,25 +150,19 @@ func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) (other *e
 		next = counter - 1
 	}
 	id := string(parts[1]) + strconv.FormatUint(next, 36)
-	found, before, err := k.findID(ctx, e, []byte(id), isInsertion)
-	if err != nil {
-		return nil, false
-	}
-	if found == nil {
-		// If a deletion has been removed, so have the earlier events of its stream. An insertion has later ones.
-		return nil, isInsertion || k.removed.Offset <= before
+	found, err := k.findID(ctx, e, []byte(id), isInsertion)
+	if err != nil || found == nil {
+		return nil // the result of Find is incomplete in any case
 	}
 	if found.Type != counterparts[own.Type] || found.Topic != own.Topic || !found.Time.Equal(own.Time) {
-		return nil, true
+		return nil
 	}
-	return found, true
+	return found
 }
 
-// findID returns the event with an ID in or near the commit of e. If there is none, before is an offset that precedes
-// the commit. A commit groups its events by stream, so the event can be on either side; backwards is the likely one.
-func (k *KeyUpdates) findID(
-	ctx context.Context, e *logscan.Event, id []byte, backwards bool,
-) (found *eventwire.Recorded, before uint64, _ error) {
+// findID returns the event with an ID in or near the commit of e, or nil. A commit groups its events by stream, so the
+// event can be on either side; backwards is the likely one.
+func (k *KeyUpdates) findID(ctx context.Context, e *logscan.Event, id []byte, backwards bool) (*eventwire.Recorded, error) {
 	likely := event.ReadSpec{Scope: event.ScopeAll, Backwards: backwards, Stale: true}
 	likely.From = event.Point{Kind: event.Number, Number: e.Offset}
 	adjacent, opposite := likely, likely
@@ -189,19 +175,15 @@ func (k *KeyUpdates) findID(
 				break
 			}
 			if err != nil {
-				return nil, 0, err
+				return nil, err
 			}
 			if bytes.Equal(other.ID, id) {
-				found, err = other.Decode()
-				return found, 0, err
+				return other.Decode()
 			}
 			if other.Recorded != e.Recorded {
 				outside++
 			}
-			if other.Recorded < e.Recorded {
-				before = max(before, other.Offset)
-			}
 		}
 	}
-	return nil, before, nil
+	return nil, nil
 }
