@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -43,8 +44,8 @@ func mayBeCapturedRow(newest *eventwire.Recorded) bool {
 		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type)
 }
 
-// findRowKeys sets e.RowKeys and e.RowKeysIncomplete. It returns no error, because an unreadable event must not prevent
-// an erasure. s may be nil.
+// findRowKeys sets e.RowKeys, e.RowKeysIncomplete and e.RowPredatesStream. It returns no error, because an unreadable
+// event must not prevent an erasure. s may be nil.
 func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch) {
 	s = cmp.Or(s, &keySearch{})
 	s.once.Do(func() { s.err = w.prepareKeySearch(ctx, e.Topic, s) })
@@ -57,11 +58,13 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 	}
 	keys, complete := s.unlinked.Find(ctx, e.Key)
 	addRowKeys(e, keys...)
-	if complete && !e.RowKeysIncomplete {
-		missed, err := w.mayHaveMissedChanges(ctx, e.Topic, e.Key, s.resyncs)
-		complete = !missed && err == nil
+	spec := streamSpec(e.Topic, e.Key)
+	spec.Stale = true
+	oldest, err := logscan.First(ctx, w.Log.Read, spec)
+	if !complete || err != nil || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
+		e.RowKeysIncomplete = true
 	}
-	e.RowKeysIncomplete = e.RowKeysIncomplete || !complete
+	e.RowPredatesStream = oldest == nil || string(oldest.Type) != "RowInserted"
 }
 
 // prepareKeySearch sets s.removed, s.resyncs and s.unlinked.

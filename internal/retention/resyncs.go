@@ -31,28 +31,26 @@ func (w *Worker) loadResyncs(ctx context.Context, removed event.TopicRemoval) (a
 	return all, err
 }
 
-// mayHaveMissedChanges reports whether a row may have existed while its table's changes were not streamed.
-func (w *Worker) mayHaveMissedChanges(ctx context.Context, topic, key string, resyncs []tableResync) (bool, error) {
+// mayHaveMissedChanges reports whether a row may have existed while its table's changes were not streamed. oldest is
+// the oldest event of its stream, or nil.
+func mayHaveMissedChanges(key string, oldest *logscan.Event, resyncs []tableResync) bool {
 	var upTo uint64
 	for _, r := range resyncs {
 		if !strings.HasPrefix(key, r.keyPrefix) {
 			continue
 		}
 		if r.IsOpen() {
-			return true, nil
+			return true
 		}
 		upTo = max(upTo, r.UpTo)
 	}
 	if upTo == 0 {
-		return false, nil
+		return false
 	}
-	spec := streamSpec(topic, key)
-	spec.Stale = true
-	oldest, err := logscan.First(ctx, w.Log.Read, spec)
 	if oldest == nil || oldest.Offset <= upTo {
-		return true, err
+		return true
 	}
 	// A stream also begins with an update if all of the row's earlier events have expired.
 	startsRow := oldest.Revision == 1 || oldest.Begins && string(oldest.Type) == "RowInserted"
-	return !startsRow, nil
+	return !startsRow
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // A captured row moves to another stream when its table gets another name, topic or key, or when its key is updated. A
@@ -62,7 +63,13 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 		if !ok {
 			continue
 		}
+		// The source may have missed a key update while the table moved, and the new place has no record of a resync.
+		mayHaveCrossed := c.from.StreamKey() != c.to.StreamKey() && (e.RowPredatesStream || c.from.Dropped)
 		switch key, known := c.otherKey(values); {
+		case known && mayHaveCrossed && l.lacksStream(ctx, c.to.Topic, key):
+			add(c.to.Topic, fmt.Sprintf("the captured table appears to have changed its name or topic, "+
+				"but stream %s does not exist; if the row had another key there, erase that stream too",
+				usertext.ShellWord(c.to.Topic+"/"+key)))
 		case known:
 			addStream(c.to.Topic, key, "the captured table appears to have changed its name, topic or key")
 		case !slices.Contains(l.Topics(), c.to.Topic):
@@ -88,4 +95,10 @@ func (l *Lineage) mayHaveData(ctx context.Context, topic, key string) (hasData b
 		return nil
 	})
 	return hasData || err != nil
+}
+
+// lacksStream reports whether a stream of an existing topic has neither events nor a tombstone.
+func (l *Lineage) lacksStream(ctx context.Context, topic, key string) bool {
+	first, err := logscan.First(ctx, l.Read, streamSpec(topic, key))
+	return first == nil && err == nil
 }

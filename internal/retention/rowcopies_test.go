@@ -3,6 +3,7 @@ package retention
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
@@ -47,6 +48,37 @@ func TestRowCopiesInOtherLayouts(t *testing.T) {
 		got := l.copiesOfRow(t.Context(), &event.Erasure{Topic: c.after.Topic, Key: c.erased}, changes)
 		if len(got) != min(len(c.want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, c.want) {
 			t.Errorf("%s: got %v, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A table is renamed from old to new. Meanwhile the source misses the update of the key ann to anne.
+func TestKeyUpdateWhileATableMoves(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	x.snapshot("RowRead", "old/bob", "old/eve")
+	x.commit(x.change("old/ann", "RowInserted"))
+	x.snapshot("RowRead", "new/anne", "new/bob", "new/eve")
+	x.commit(x.change("new/carl", "RowInserted"))
+	x.remove(eraseRequest{Topic: "t", Key: "old/eve", Erase: true})
+
+	columns := []tabledef.Column{{ID: 1, Name: "id", Type: tabledef.Type{Kind: tabledef.Text}}}
+	changes := layoutChangesOf("t", []*tabledef.Table{
+		{Name: "old", Topic: "t", KeyPrefix: "old/", Columns: columns, Key: []string{"id"}, Dropped: true},
+		{Name: "new", Topic: "t", KeyPrefix: "new/", Columns: columns, Key: []string{"id"}},
+	})
+	l := Lineage{Read: x.w.Log.Read, Topics: func() []string { return []string{"t"} }}
+	for key, want := range map[string]string{
+		"new/anne": "t/old/anne does not exist", "old/ann": "t/new/ann does not exist",
+		"new/bob": "if stream t/old/bob has", "new/carl": "", "new/eve": "",
+	} {
+		for range 2 { // a repeated request has the same receipt
+			e, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "t", Key: key, Erase: true})
+			got := l.copiesOfRow(t.Context(), &e, changes)
+			if err != nil || len(got) != min(len(want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, want) {
+				t.Errorf("%s: got %v, %v; want %q", key, got, err, want)
+			}
+			x.round(time.Second)
 		}
 	}
 }

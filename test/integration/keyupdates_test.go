@@ -43,6 +43,31 @@ func TestReceiptNamesUpdatedKey(t *testing.T) {
 	}
 }
 
+// A table is renamed, and its keys change without a logged update, so that no snapshot repeats another.
+func TestReceiptWarnsAfterRenameWithMissedKeyUpdate(t *testing.T) {
+	t.Parallel()
+	d := startDatabase(t, "postgres")
+	db := d.open(t)
+	n := testcluster.StartNode(t, databaseSources())
+	for _, step := range []struct{ statements, key string }{
+		{"create table items (id int primary key); insert into items values (1)", "items/1"},
+		{"alter table items rename to goods; alter table goods alter id type int using id + 1", "goods/2"},
+	} {
+		if _, err := db.Exec(step.statements); err != nil {
+			t.Fatal(err)
+		}
+		applyAll(t, n, fmt.Sprintf(`{kind: source, name: shop, topic: shop, postgres: {url: %q, tables: ["*"]}}`, d.url))
+		testkit.Eventually(t, step.key+" is captured", func() bool {
+			head, err := n.Client().Head(t.Context(), "shop", step.key)
+			return err == nil && head.Revision > 0
+		})
+	}
+	testkit.Eventually(t, "the receipt reports that the former table lacks the key", func() bool {
+		all, err := n.Client().Erase(t.Context(), "shop", []string{"goods/2"}, client.EraseOptions{DryRun: true})
+		return err == nil && strings.Contains(fmt.Sprint(all[0].Holders), "shop/items/2")
+	})
+}
+
 // Keys change without a logged update. Two rows swap theirs, so that the resync finds no new or deleted row.
 func TestReceiptWarnsAfterMissedKeyUpdate(t *testing.T) {
 	t.Parallel()
