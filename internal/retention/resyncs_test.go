@@ -116,6 +116,14 @@ func TestGapAcceptedByEarlierRelease(t *testing.T) {
 	}
 }
 
+func TestEntitiesOfAnImportedTopic(t *testing.T) {
+	x := newCapture(t)
+	x.commit(event.NewSystem("t", "old", event.Expect{}, &event.Event{ID: "imported", Type: "upsert"}, nil))
+	x.upgrade()
+	x.commit(x.change("ann", "upsert"))
+	x.expectWarnings(true, "ann")
+}
+
 func TestTableAddedToTopicOfEarlierRelease(t *testing.T) {
 	x := newCapture(t)
 	x.snapshot("RowRead", "a/ann")

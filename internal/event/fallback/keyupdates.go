@@ -53,7 +53,7 @@ type KeyUpdates struct {
 	topic      string
 	linkedFrom map[string]uint64
 	isLate     func() bool
-	// startsUnlinked reports whether isUnlinked applies to the topic's oldest row event.
+	// startsUnlinked reports whether the topic's oldest row event was imported, or captured without links.
 	startsUnlinked func() (bool, error)
 }
 
@@ -66,7 +66,10 @@ func NewKeyUpdates(
 	k.startsUnlinked = sync.OnceValues(func() (bool, error) {
 		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Types: rowTypes, Stale: true}
 		oldest, err := logscan.First(ctx, read, spec)
-		return oldest != nil && k.isUnlinked(oldest), err
+		if oldest == nil {
+			return false, err
+		}
+		return k.isUnlinked(oldest) || !sourceEventID.Match(oldest.ID), err
 	})
 	return k
 }
