@@ -9,7 +9,6 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // A captured row moves to another stream when its table gets another name, topic or key, or when its key is updated. A
@@ -53,23 +52,25 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 		addStream(e.Topic, key, "the row's key appears to have been updated, but another row may have used either key")
 	}
 	if e.RowKeysIncomplete {
-		add(e.Topic, fmt.Sprintf("the key updates of stream %s could not be traced completely: "+
-			"the source may have missed one (as before a resync), release 0.5 or earlier captured the table, "+
+		// The reason names no stream, so that an owner's receipt, which has a limit, lists it only once.
+		add(e.Topic, "the key updates of an erased row could not be traced completely: "+
+			"the source may have missed one (as before a resync), an earlier release or Committed captured the table, "+
 			"there are too many updates, or events are unreadable or gone; "+
-			"if the row has had other keys, erase their streams too, unless you already have", usertext.ShellWord(e.Name())))
+			"if the row has had other keys, erase their streams too, unless you already have")
 	}
 	for _, c := range changes {
 		values, ok := c.from.parseKey(e.Key)
 		if !ok {
 			continue
 		}
-		// The source may have missed a key update while the table moved, and the new place has no record of a resync.
-		mayHaveCrossed := c.from.StreamKey() != c.to.StreamKey() && (e.RowPredatesStream || c.from.Dropped)
-		switch key, known := c.otherKey(values); {
-		case known && mayHaveCrossed && l.lacksStream(ctx, c.to.Topic, key):
-			add(c.to.Topic, fmt.Sprintf("the captured table appears to have changed its name or topic, "+
-				"but stream %s does not exist; if the row had another key there, erase that stream too",
-				usertext.ShellWord(c.to.Topic+"/"+key)))
+		mayBeInBoth := c.hasMoved() && (c.fromIsFormer || e.RowPredatesStream)
+		key, known := c.otherKey(values)
+		if known && mayBeInBoth && slices.Contains(l.Topics(), c.to.Topic) {
+			add(c.to.Topic, fmt.Sprintf("the captured table appears to have changed its name, topic or key prefix, "+
+				"and the source may have missed a key update meanwhile; if an erased row has had another key in %s, "+
+				"erase that stream too, unless you already have", usertext.ShellWord(c.to.StreamKey())))
+		}
+		switch {
 		case known:
 			addStream(c.to.Topic, key, "the captured table appears to have changed its name, topic or key")
 		case !slices.Contains(l.Topics(), c.to.Topic):
@@ -95,10 +96,4 @@ func (l *Lineage) mayHaveData(ctx context.Context, topic, key string) (hasData b
 		return nil
 	})
 	return hasData || err != nil
-}
-
-// lacksStream reports whether a stream of an existing topic has neither events nor a tombstone.
-func (l *Lineage) lacksStream(ctx context.Context, topic, key string) bool {
-	first, err := logscan.First(ctx, l.Read, streamSpec(topic, key))
-	return first == nil && err == nil
 }

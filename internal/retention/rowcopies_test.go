@@ -52,33 +52,37 @@ func TestRowCopiesInOtherLayouts(t *testing.T) {
 	}
 }
 
-// A table is renamed from old to new. Meanwhile the source misses the update of the key ann to anne.
+// A table's streams move from old/ to new/. Meanwhile the source misses the update of the key ann to eve.
 func TestKeyUpdateWhileATableMoves(t *testing.T) {
-	x := newCapture(t)
-	x.upgrade()
-	x.snapshot("RowRead", "old/bob", "old/eve")
-	x.commit(x.change("old/ann", "RowInserted"))
-	x.snapshot("RowRead", "new/anne", "new/bob", "new/eve")
-	x.commit(x.change("new/carl", "RowInserted"))
-	x.remove(eraseRequest{Topic: "t", Key: "old/eve", Erase: true})
-
-	columns := []tabledef.Column{{ID: 1, Name: "id", Type: tabledef.Type{Kind: tabledef.Text}}}
-	changes := layoutChangesOf("t", []*tabledef.Table{
-		{Name: "old", Topic: "t", KeyPrefix: "old/", Columns: columns, Key: []string{"id"}, Dropped: true},
-		{Name: "new", Topic: "t", KeyPrefix: "new/", Columns: columns, Key: []string{"id"}},
-	})
-	l := Lineage{Read: x.w.Log.Read, Topics: func() []string { return []string{"t"} }}
-	for key, want := range map[string]string{
-		"new/anne": "t/old/anne does not exist", "old/ann": "t/new/ann does not exist",
-		"new/bob": "if stream t/old/bob has", "new/carl": "", "new/eve": "",
+	table := func(name, prefix string, id uint32, dropped bool) *tabledef.Table {
+		columns := []tabledef.Column{{ID: 1, Name: "id", Type: tabledef.Type{Kind: tabledef.Text}}}
+		return &tabledef.Table{
+			Name: name, Topic: "t", KeyPrefix: prefix, Columns: columns, Key: []string{"id"}, SourceID: id, Dropped: dropped,
+		}
+	}
+	for name, definitions := range map[string][]*tabledef.Table{
+		"other prefix":         {table("a", "old/", 0, false), table("a", "new/", 0, false)},
+		"renamed":              {table("a", "old/", 0, false), table("b", "new/", 0, false), table("a", "old/", 0, true)},
+		"renamed, then listed": {table("a", "old/", 7, false), table("b", "new/", 7, false)},
 	} {
-		for range 2 { // a repeated request has the same receipt
-			e, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "t", Key: key, Erase: true})
-			got := l.copiesOfRow(t.Context(), &e, changes)
-			if err != nil || len(got) != min(len(want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, want) {
-				t.Errorf("%s: got %v, %v; want %q", key, got, err, want)
+		x := newCapture(t)
+		x.upgrade()
+		x.snapshot("RowRead", "old/eve")
+		x.commit(x.change("old/ann", "RowInserted"))
+		x.remove(eraseRequest{Topic: "t", Key: "old/eve", Erase: true})
+		x.snapshot("RowRead", "new/eve")
+		x.commit(x.change("new/carl", "RowInserted"))
+
+		l := Lineage{Read: x.w.Log.Read, Topics: func() []string { return []string{"t"} }}
+		for key, want := range map[string]string{"new/eve": "key in t/old/,", "old/ann": "key in t/new/,", "new/carl": ""} {
+			for range 2 { // a repeated request has the same receipt
+				e, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "t", Key: key, Erase: true})
+				got := l.copiesOfRow(t.Context(), &e, layoutChangesOf("t", definitions))
+				if err != nil || len(got) != min(len(want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, want) {
+					t.Errorf("%s, %s: got %v, %v; want %q", name, key, got, err, want)
+				}
+				x.round(time.Second)
 			}
-			x.round(time.Second)
 		}
 	}
 }

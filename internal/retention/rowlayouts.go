@@ -38,7 +38,14 @@ func (l rowLayout) parseKey(key string) (values []string, ok bool) {
 }
 
 // layoutChange relates a table's layout to an earlier or later one.
-type layoutChange struct{ from, to rowLayout }
+type layoutChange struct {
+	from, to rowLayout
+	// fromIsFormer is set if from was defined before to, or has been dropped.
+	fromIsFormer bool
+}
+
+// hasMoved reports whether the layouts use different streams, so that no record of a resync relates them.
+func (c layoutChange) hasMoved() bool { return c.from.StreamKey() != c.to.StreamKey() }
 
 // otherKey returns a row's stream key in c.to, unless its key's values in c.from do not determine it.
 func (c layoutChange) otherKey(values []string) (key string, known bool) {
@@ -66,15 +73,19 @@ func (c layoutChange) isSameColumn(own, other *tabledef.Column) bool {
 	return own.Name == other.Name || c.from.StreamKey() == c.to.StreamKey() && own.ID == other.ID
 }
 
-// layoutChangesOf finds the other layouts of a topic's tables.
+// layoutChangesOf finds the other layouts of a topic's tables, given the definitions in log order.
 func layoutChangesOf(topic string, tables []*tabledef.Table) (all []layoutChange) {
 	var layouts []rowLayout
 	var identities []string
+	dropped := map[string]bool{} // by identity
 	for _, t := range tables {
 		for ; t != nil; t = t.Previous {
 			layout := layoutOf(t)
 			layouts = append(layouts, layout)
 			identities = append(identities, layout.identity())
+			if t.Dropped {
+				dropped[layout.identity()] = true
+			}
 		}
 	}
 	found := map[[2]string]bool{}
@@ -86,7 +97,8 @@ func layoutChangesOf(topic string, tables []*tabledef.Table) (all []layoutChange
 			pair := [2]string{identities[i], identities[j]}
 			if pair[0] != pair[1] && isSameTable(from.Table, to.Table) && !found[pair] {
 				found[pair] = true
-				all = append(all, layoutChange{from, to})
+				isOlder := slices.Index(identities, pair[0]) < slices.Index(identities, pair[1])
+				all = append(all, layoutChange{from, to, isOlder || dropped[pair[0]]})
 			}
 		}
 	}
@@ -99,7 +111,9 @@ func isSameTable(a, b *tabledef.Table) bool {
 	if a.Name == b.Name && a.Schema == b.Schema && (a.Source == b.Source || a.Topic == b.Topic) {
 		return true
 	}
+	if a.Source != b.Source || a.SourceID != b.SourceID {
+		return false
+	}
 	sameName := func(a, b tabledef.Column) bool { return a.Name == b.Name }
-	mayBeRenamed := (a.Dropped || b.Dropped) && a.Source == b.Source && a.SourceID == b.SourceID
-	return mayBeRenamed && (a.SourceID != 0 || slices.EqualFunc(a.Columns, b.Columns, sameName))
+	return a.SourceID != 0 || (a.Dropped || b.Dropped) && slices.EqualFunc(a.Columns, b.Columns, sameName)
 }

@@ -62,9 +62,9 @@ func TestReceiptWarnsAfterRenameWithMissedKeyUpdate(t *testing.T) {
 			return err == nil && head.Revision > 0
 		})
 	}
-	testkit.Eventually(t, "the receipt reports that the former table lacks the key", func() bool {
+	testkit.Eventually(t, "the receipt refers to the former table", func() bool {
 		all, err := n.Client().Erase(t.Context(), "shop", []string{"goods/2"}, client.EraseOptions{DryRun: true})
-		return err == nil && strings.Contains(fmt.Sprint(all[0].Holders), "shop/items/2")
+		return err == nil && strings.Contains(fmt.Sprint(all[0].Holders), "another key in shop/items/,")
 	})
 }
 
