@@ -61,7 +61,8 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 	spec := streamSpec(e.Topic, e.Key)
 	spec.Stale = true
 	oldest, err := logscan.First(ctx, w.Log.Read, spec)
-	if !complete || err != nil || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
+	isImportedRow := oldest != nil && fallback.IsImportedEntity(oldest) && w.mayBeCaptured(e.Topic)
+	if !complete || err != nil || isImportedRow || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
 		e.RowKeysIncomplete = true
 	}
 	e.RowPredatesStream = oldest == nil || string(oldest.Type) != "RowInserted"

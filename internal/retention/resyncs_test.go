@@ -119,9 +119,11 @@ func TestGapAcceptedByEarlierRelease(t *testing.T) {
 func TestEntitiesOfAnImportedTopic(t *testing.T) {
 	x := newCapture(t)
 	x.commit(event.NewSystem("t", "old", event.Expect{}, &event.Event{ID: "imported", Type: "upsert"}, nil))
+	x.expectWarnings(false, "old") // an application can write such events too
 	x.upgrade()
+	x.define("")
 	x.commit(x.change("ann", "upsert"))
-	x.expectWarnings(true, "ann")
+	x.expectWarnings(true, "ann", "old")
 }
 
 func TestTableAddedToTopicOfEarlierRelease(t *testing.T) {

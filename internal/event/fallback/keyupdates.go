@@ -45,6 +45,11 @@ func isRow(e *logscan.Event) bool {
 	return slices.ContainsFunc(rowTypes, func(typ []byte) bool { return bytes.Equal(typ, e.Type) })
 }
 
+// IsImportedEntity reports whether an event has the type of a Committed entity, but no source has written it.
+func IsImportedEntity(e *logscan.Event) bool {
+	return (string(e.Type) == entityUpsert || string(e.Type) == entityDelete) && !sourceEventID.Match(e.ID)
+}
+
 // KeyUpdates finds the key updates that have no links. Each is a deletion and an insertion in one commit, with
 // consecutive IDs and the same time. Changes to two unrelated rows can look the same.
 // It is safe for concurrent use.
@@ -69,7 +74,7 @@ func NewKeyUpdates(
 		if oldest == nil {
 			return false, err
 		}
-		return k.isUnlinked(oldest) || !sourceEventID.Match(oldest.ID), err
+		return k.isUnlinked(oldest) || IsImportedEntity(oldest), err
 	})
 	return k
 }
