@@ -63,9 +63,10 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 		if !ok {
 			continue
 		}
-		mayBeInBoth := c.hasMoved() && (c.fromIsFormer || e.RowPredatesStream)
+		isNewRow := c.toIsFormer && !e.RowPredatesStream
+		mayHaveOtherKey := c.hasMoved() && len(values) > 0 && !isNewRow
 		key, known := c.otherKey(values)
-		if known && mayBeInBoth && slices.Contains(l.Topics(), c.to.Topic) {
+		if known && mayHaveOtherKey && slices.Contains(l.Topics(), c.to.Topic) {
 			add(c.to.Topic, fmt.Sprintf("the captured table appears to have changed its name, topic or key prefix, "+
 				"and the source may have missed a key update meanwhile; if an erased row has had another key in %s, "+
 				"erase that stream too, unless you already have", usertext.ShellWord(c.to.StreamKey())))

@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,6 +47,7 @@ func TestRowCopiesInOtherLayouts(t *testing.T) {
 	} {
 		changes := layoutChangesOf(c.after.Topic, []*tabledef.Table{c.before, c.after})
 		got := l.copiesOfRow(t.Context(), &event.Erasure{Topic: c.after.Topic, Key: c.erased}, changes)
+		got = slices.DeleteFunc(got, func(h Holder) bool { return strings.Contains(h.Reason, "missed a key update") })
 		if len(got) != min(len(c.want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, c.want) {
 			t.Errorf("%s: got %v, want %q", name, got, c.want)
 		}
@@ -63,6 +65,7 @@ func TestKeyUpdateWhileATableMoves(t *testing.T) {
 	for name, definitions := range map[string][]*tabledef.Table{
 		"other prefix":         {table("a", "old/", 0, false), table("a", "new/", 0, false)},
 		"renamed":              {table("a", "old/", 0, false), table("b", "new/", 0, false), table("a", "old/", 0, true)},
+		"copied by a trim":     {table("a", "new/", 0, false), table("a", "old/", 0, false)},
 		"renamed, then listed": {table("a", "old/", 7, false), table("b", "new/", 7, false)},
 	} {
 		x := newCapture(t)
@@ -74,7 +77,11 @@ func TestKeyUpdateWhileATableMoves(t *testing.T) {
 		x.commit(x.change("new/carl", "RowInserted"))
 
 		l := Lineage{Read: x.w.Log.Read, Topics: func() []string { return []string{"t"} }}
-		for key, want := range map[string]string{"new/eve": "key in t/old/,", "old/ann": "key in t/new/,", "new/carl": ""} {
+		warnings := map[string]string{"new/eve": "key in t/old/,", "old/ann": "key in t/new/,", "new/carl": "key in t/old/,"}
+		if name == "renamed" { // only then is it known which layout is the former one
+			warnings["new/carl"] = ""
+		}
+		for key, want := range warnings {
 			for range 2 { // a repeated request has the same receipt
 				e, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "t", Key: key, Erase: true})
 				got := l.copiesOfRow(t.Context(), &e, layoutChangesOf("t", definitions))

@@ -40,8 +40,8 @@ func (l rowLayout) parseKey(key string) (values []string, ok bool) {
 // layoutChange relates a table's layout to an earlier or later one.
 type layoutChange struct {
 	from, to rowLayout
-	// fromIsFormer is set if from was defined before to, or has been dropped.
-	fromIsFormer bool
+	// toIsFormer is set if only to has been dropped. The order of definitions proves nothing, because a trim copies them.
+	toIsFormer bool
 }
 
 // hasMoved reports whether the layouts use different streams, so that no record of a resync relates them.
@@ -73,7 +73,7 @@ func (c layoutChange) isSameColumn(own, other *tabledef.Column) bool {
 	return own.Name == other.Name || c.from.StreamKey() == c.to.StreamKey() && own.ID == other.ID
 }
 
-// layoutChangesOf finds the other layouts of a topic's tables, given the definitions in log order.
+// layoutChangesOf finds the other layouts of a topic's tables.
 func layoutChangesOf(topic string, tables []*tabledef.Table) (all []layoutChange) {
 	var layouts []rowLayout
 	var identities []string
@@ -97,8 +97,7 @@ func layoutChangesOf(topic string, tables []*tabledef.Table) (all []layoutChange
 			pair := [2]string{identities[i], identities[j]}
 			if pair[0] != pair[1] && isSameTable(from.Table, to.Table) && !found[pair] {
 				found[pair] = true
-				isOlder := slices.Index(identities, pair[0]) < slices.Index(identities, pair[1])
-				all = append(all, layoutChange{from, to, isOlder || dropped[pair[0]]})
+				all = append(all, layoutChange{from, to, dropped[pair[1]] && !dropped[pair[0]]})
 			}
 		}
 	}
