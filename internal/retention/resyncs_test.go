@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 
@@ -61,6 +62,22 @@ func TestRowsThatPrecedeAResync(t *testing.T) {
 		x.expectWarnings(true, "ann", "bob", "last", "old")
 		x.expectWarnings(false, "carl")
 	}
+}
+
+func TestCompactionKeepsTheNewestResyncRecord(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	x.snapshot("RowRead", "ann", "bob")
+	x.recordResync("", true)
+	x.recordResync("", false)
+	x.commit(x.change("carl", "RowInserted"))
+	x.compact("bob")
+	key := coverage.ResyncKey(coverage.Rows{Topic: "t"}, "id")
+	if got := x.revisions(event.Tables, key); !slices.Equal(got, []uint64{2}) {
+		t.Errorf("the record has the revisions %v, want only 2", got)
+	}
+	x.expectWarnings(true, "ann")
+	x.expectWarnings(false, "carl")
 }
 
 func TestResyncOfATableThatSharesATopic(t *testing.T) {
