@@ -186,27 +186,31 @@ func TestSoak(t *testing.T) {
 	}
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), conditionsConfig(seed), claimsConfig(seed), readsConfig(seed), singleNodeConfig(seed)} {
+		for _, cfg := range []Config{
+			threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed),
+			conditionsConfig(seed), claimsConfig(seed), readsConfig(seed), singleNodeConfig(seed), backupConfig(seed),
+		} {
 			if err := run(cfg); err != nil {
 				replay(t, cfg, err, run)
 			}
 		}
-		if err := runMetaSeed(metaConfig(seed)); err != nil {
-			replay(t, metaConfig(seed), err, runMetaSeed)
+		for _, run := range []func(Config) error{runMetaSeed, withoutStats(RunCopies), withoutStats(RunHistories)} {
+			if err := run(metaConfig(seed)); err != nil {
+				replay(t, metaConfig(seed), err, run)
+			}
 		}
 	}
 	t.Logf("seeds %d to %d, each in every scenario: nothing found", from, seed-1)
 }
 
-func run(cfg Config) error {
-	_, err := Run(cfg)
-	return err
+func withoutStats[S any](run func(Config) (S, error)) func(Config) error {
+	return func(cfg Config) error {
+		_, err := run(cfg)
+		return err
+	}
 }
 
-func runMetaSeed(cfg Config) error {
-	_, err := RunMeta(cfg)
-	return err
-}
+var run, runMetaSeed = withoutStats(Run), withoutStats(RunMeta)
 
 // replay runs a failed seed again and prints the end of its trace.
 func replay(t *testing.T, cfg Config, err error, run func(Config) error) {
