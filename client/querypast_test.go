@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const resolvedPoint = "time:2026-03-01T00:00:00Z"
@@ -78,6 +79,8 @@ func TestLookupMustConfirmThePoint(t *testing.T) {
 	if _, err := c.Query(t.Context(), Query{SQL: "select"}); err != nil {
 		t.Fatal(err)
 	}
+	// gRPC can finish the first call before it reports the connection as ready.
+	testkit.Eventually(t, "the client is connected", c.nodes.current().connected)
 	c.shortQueries.set("select", true) // however long that took
 	result, err := c.Query(t.Context(), Query{SQL: "select", At: "time:2026-03-01"})
 	if err != nil || result.At != resolvedPoint {
