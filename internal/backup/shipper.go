@@ -322,15 +322,27 @@ func (s *Shipper) repair(ctx context.Context, spans []repository.Span, r *Report
 		}
 		for end := (repository.End{Index: span.First - 1}); end.Index < span.Last && len(r.Chunks) < maxChunks; {
 			chunk, next, err := s.putChunk(ctx, end, span.Last)
-			if errs.CodeOf(err) == errs.Trimmed {
-				break
-			} else if err != nil {
+			if errs.CodeOf(err) == errs.Trimmed { // a later segment may still have its entries
+				next, err = s.skipSegment(end, span.Last)
+			} else if err == nil {
+				r.Chunks = append(r.Chunks, chunk)
+			}
+			if err != nil {
 				return err
 			}
-			r.Chunks, end = append(r.Chunks, chunk), next
+			end = next
 		}
 	}
 	return nil
+}
+
+// skipSegment returns the end of the segment that has, or had, the entry after end. Without a later one, it returns last.
+func (s *Shipper) skipSegment(end repository.End, last uint64) (repository.End, error) {
+	all, err := s.Log.Segments()
+	if i := slices.IndexFunc(all, func(seg seglog.Segment) bool { return seg.First > end.Index+1 }); i >= 0 {
+		last = all[i].First - 1
+	}
+	return repository.End{Index: last}, err
 }
 
 // exchangeSegments moves the uploaded segments to the report, and replaces the queue with the other wanted ones. It

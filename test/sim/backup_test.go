@@ -28,6 +28,13 @@ func TestBackup(t *testing.T) {
 	}
 }
 
+// In this seed, a corrupt chunk starts in a rewritten segment, and has the only copy of an unsealed entry.
+func TestBackupRepairsThePartOfAChunkThatTheLogHas(t *testing.T) {
+	if _, err := Run(Config{Seed: 1798861678147711, Nodes: 3, Steps: 16000, Removals: true, Backup: true}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestBackupIsDeterministic(t *testing.T) {
 	var a, b bytes.Buffer
 	for _, w := range []*bytes.Buffer{&a, &b} {

@@ -222,14 +222,19 @@ func (c *Chain) findSegment(first, generation uint64) (int, bool) {
 }
 
 // DamagedChunks returns the damaged chunks whose entries are in no intact object. They should be uploaded again if the
-// log still has them unchanged. The chain may be nil.
+// log still has them unchanged. Each span ends at its last such entry, so that a partial repair is not repeated. The chain
+// may be nil.
 func (c *Chain) DamagedChunks() (damaged []Span) {
 	if c == nil {
 		return nil
 	}
 	for _, chunk := range c.Chunks {
 		if chunk.Damaged && !c.covers(chunk.First, chunk.Last) {
-			damaged = append(damaged, chunk.Span)
+			span := chunk.Span
+			// Covered suffixes are nested, so a binary search finds the longest.
+			isCovered := func(i int) bool { return c.covers(span.First+uint64(i), chunk.Last) }
+			span.Last = span.First + uint64(sort.Search(int(chunk.Last-span.First)+1, isCovered)) - 1
+			damaged = append(damaged, span)
 		}
 	}
 	return damaged
