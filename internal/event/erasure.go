@@ -79,6 +79,9 @@ type Erasure struct {
 	Removed bool `json:"removed,omitempty"`
 	// Removal is the entry of the removal record that requires the files to be rewritten, or 0 if that is not due yet.
 	Removal uint64 `json:"removal,omitempty"`
+	// ClaimsEnd is the revision of the entity's newest claim at that removal, which has kept it. It is 0 if there was
+	// none, or if release 0.5 or earlier recorded the removal.
+	ClaimsEnd uint64 `json:"claims_end,omitempty"`
 	// Cause determines whether a restore repeats the erasure.
 	Cause ErasureCause `json:"cause,omitempty"`
 	// Anchor is the recorded time of the first erased event other than a tombstone. It distinguishes the owner's

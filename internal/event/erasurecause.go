@@ -40,6 +40,7 @@ func (e *Erasure) NewestRequest() *Erasure {
 	if request.Removal == 0 && !e.Due.IsZero() {
 		request.Due = e.Due
 		request.Removal = e.Removal
+		request.ClaimsEnd = e.ClaimsEnd
 	}
 	return &request
 }

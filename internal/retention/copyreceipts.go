@@ -144,6 +144,7 @@ func shareProgress(earlier, newest *event.Erasure) {
 	if earlier.Removal == 0 && !newest.Due.IsZero() {
 		earlier.Due = newest.Due
 		earlier.Removal = newest.Removal
+		earlier.ClaimsEnd = newest.ClaimsEnd
 	}
 }
 

@@ -208,6 +208,7 @@ func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *eve
 	end, tombstone := e.End, e.Offset
 	*e = *before
 	e.End, e.Offset, e.Removal = end, tombstone, 0
+	e.ClaimsEnd = 0
 	if !q.Erase || !before.Due.IsZero() && (!q.Now || before.Removal > 0) && slices.Equal(before.Reimport, q.reimport) {
 		*e = *before
 		q.settled = w.mustRecord(q, before)

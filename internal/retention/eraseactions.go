@@ -115,14 +115,14 @@ func (w *Worker) endActionStreams(ctx context.Context, sender action.Entity, tom
 	return err
 }
 
-// spansOf returns the events that an erasure removes. They include the entity's superseded claims and, for a whole
-// stream, the actions up to its tombstone.
-func (w *Worker) spansOf(ctx context.Context, e *event.Erasure) ([]shard.Span, error) {
-	spans := []shard.Span{{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}}
+// spansOf returns the events that an erasure removes. They include the entity's superseded claims, which precede the
+// revision claimsEnd, and, for a whole stream, the actions up to its tombstone.
+func (w *Worker) spansOf(ctx context.Context, e *event.Erasure) (spans []shard.Span, claimsEnd uint64, err error) {
+	spans = []shard.Span{{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}}
 	claims, err := w.supersededClaims(claim.StreamKey(spans[0].Topic, spans[0].Key))
 	spans = append(spans, claims)
 	if err != nil || e.Event != "" {
-		return spans, err
+		return spans, claims.End, err
 	}
 	err = w.eachActionStream(action.Entity{Kind: e.Topic, Key: e.Key}, func(topic string, s event.StreamHead) error {
 		span := shard.Span{Topic: []byte(topic), Key: s.Key, First: 1, End: s.Revision}
@@ -139,7 +139,7 @@ func (w *Worker) spansOf(ctx context.Context, e *event.Erasure) ([]shard.Span, e
 		spans = append(spans, span)
 		return nil
 	})
-	return spans, err
+	return spans, claims.End, err
 }
 
 // maxDroppedStreams limits the action streams of a deleted topic that are held in memory and removed together.

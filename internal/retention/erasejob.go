@@ -319,8 +319,10 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 		x = shard.Selection{Hold: !erase}
 		return err
 	}
-	for _, one := range all {
-		spans, err := e.w.spansOf(ctx, one)
+	claimsEnds := make([]uint64, len(all))
+	for i, one := range all {
+		spans, claimsEnd, err := e.w.spansOf(ctx, one)
+		claimsEnds[i] = claimsEnd
 		if err == nil {
 			err = e.w.selectSpans(&x, spans, flush)
 		}
@@ -339,11 +341,12 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 		e.lastRewrite = e.w.Clock.Now()
 	}
 	var progress []*event.Erasure
-	for _, one := range all {
+	for i, one := range all {
 		next := *one // the pending erasure changes when this is read from the log, so a failed write is retried
 		next.Removed = true
 		if erase {
 			next.Removal = max(s.LastRemoval(), 1)
+			next.ClaimsEnd = claimsEnds[i]
 		}
 		progress = append(progress, &next)
 	}

@@ -75,15 +75,13 @@ func (k *maintainer) checkErasures() (upTo uint64, err error) {
 }
 
 // segmentsToErase returns the segments whose files contain the events, claims or actions of a completed erasure, or
-// expired events that may be copies of them.
+// expired events that may be copies of them. It ignores the events that the erasure has kept, even if they have been
+// removed since, because a rewrite in the name of this erasure would reopen its receipt.
 func (s *store) segmentsToErase(e *event.Erasure) (map[uint64]bool, error) {
 	l := s.removed.load()
-	segments := map[uint64]bool{}
-	expired := l.newestExpired()
-	for i := 0; i < len(l.hidden) && l.hidden[i].Offsets.First() <= expired; i++ {
-		if segment := l.hidden[i].Segment; l.newestFor(segment) <= e.Removal {
-			segments[segment] = true
-		}
+	segments, err := s.segmentsWithExpired(l, e.Removal)
+	if err != nil {
+		return nil, err
 	}
 	add := func(at index.Posting) bool {
 		if l.isRemoved(at.Offset) {
@@ -92,7 +90,8 @@ func (s *store) segmentsToErase(e *event.Erasure) (map[uint64]bool, error) {
 		return true
 	}
 	events := Span{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}
-	claims := Span{Topic: uniqueTopic, Key: []byte(claim.StreamKey(events.Topic, events.Key)), First: 1, End: math.MaxUint64}
+	claimsEnd := cmp.Or(e.ClaimsEnd, math.MaxUint64)
+	claims := Span{Topic: uniqueTopic, Key: []byte(claim.StreamKey(events.Topic, events.Key)), First: 1, End: claimsEnd}
 	addClaim := func(at index.Posting) bool {
 		ofRecreatedEntity := e.Event == "" && at.Offset > e.Offset
 		if ofRecreatedEntity || at.Loc.Entry > e.Removal {
@@ -107,10 +106,62 @@ func (s *store) segmentsToErase(e *event.Erasure) (map[uint64]bool, error) {
 		return segments, err
 	}
 	actions, err := s.actionSpans(action.Entity{Kind: e.Topic, Key: e.Key})
+	addAction := func(at index.Posting) bool {
+		if at.Offset > e.Offset {
+			return false
+		}
+		isKnown := segments[s.disk.Log.SegmentOf(at.Loc.Entry)]
+		if isKnown || !l.isRemoved(at.Offset) || s.isEndMarker(at.Offset) {
+			return true
+		}
+		return add(at)
+	}
 	for i := 0; err == nil && i < len(actions); i++ {
-		err = s.eachInSpan(actions[i], func(at index.Posting) bool { return at.Offset <= e.Offset && add(at) })
+		err = s.eachInSpan(actions[i], addAction)
 	}
 	return segments, err
+}
+
+// segmentsWithExpired returns the segments whose files may contain events that had expired at the time of a removal.
+func (s *store) segmentsWithExpired(now *removalView, removal uint64) (map[uint64]bool, error) {
+	if err := s.acquire(); err != nil {
+		return nil, err
+	}
+	defer s.release()
+	segments := map[uint64]bool{}
+	var then *removalView
+	expired := now.newestExpired()
+	for i := 0; i < len(now.hidden) && now.hidden[i].Offsets.First() <= expired; i++ {
+		list := &now.hidden[i]
+		file, _ := s.disk.Log.Segment(list.Segment) // an unsealed segment has generation 0
+		if list.Segment >= removal || file.Generation >= removal {
+			continue
+		}
+		if then == nil {
+			then = s.viewAt(removal, now)
+		}
+		if list.Offsets.First() <= then.newestExpired() && then.newestFor(list.Segment) > file.Generation {
+			segments[list.Segment] = true
+		}
+	}
+	return segments, nil
+}
+
+// viewAt returns the expiries and the newest lists as of a removal. If its record cannot be read, it returns now, which
+// includes them. The caller must have acquired the store.
+func (s *store) viewAt(removal uint64, now *removalView) *removalView {
+	r, err := removalAt(s.disk.Log, removal)
+	if err != nil {
+		return now
+	}
+	return &removalView{Removal: event.Removal{Topics: r.Topics, ListRefs: newestLists(removal, r)}}
+}
+
+// isEndMarker reports whether an event is the empty marker that ends a stream of actions. It returns false if the event
+// cannot be read. The caller must have acquired the store.
+func (s *store) isEndMarker(offset uint64) bool {
+	v, err := s.resolver.view(offset)
+	return err == nil && v.Offset == offset && event.RemovesHistory(v.Event)
 }
 
 // actionSpans returns the streams of an entity's timers and actions, including those that have expired.
