@@ -336,12 +336,18 @@ func addHolders(all []retention.Holder, more ...retention.Holder) []retention.Ho
 	return all
 }
 
-// addHolder adds a holder to a set. Beyond maxHolders, it adds no further reasons for a place that the set has.
+// omittedReasons replaces the reasons that exceed maxHolders.
+const omittedReasons = "may have data for further reasons, which are too many to list"
+
+// addHolder adds a holder to a set. Beyond maxHolders, a place that the set has only gains omittedReasons. A delayed copy
+// keeps its reason, by which it is removed later.
 func addHolder(all []retention.Holder, h retention.Holder) []retention.Holder {
-	covers := func(known retention.Holder) bool {
-		return known.Kind == h.Kind && known.Name == h.Name && (known.Reason == h.Reason || len(all) >= maxHolders)
+	isSamePlace := func(known retention.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
+	isExcess := len(all) >= maxHolders && !h.IsDelayedCopy() && !slices.Contains(all, h)
+	if isExcess && slices.ContainsFunc(all, isSamePlace) {
+		h.Reason = omittedReasons
 	}
-	if slices.ContainsFunc(all, covers) {
+	if slices.Contains(all, h) {
 		return all
 	}
 	return append(all, h)
