@@ -182,6 +182,7 @@ test-sdk: build ## run the SDKs' own tests, and the library example's; needs Pyt
 
 test-sdk-matrix: build ## run the SDK tests of all releases, Java's long tests, and the SDKs in other hosts and with other dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
+	TEST_LONG=1 $(TEST) ./test/sdk -run '^TestReleasedServers$$'
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
 	PATH="$(CURDIR)/bin:$$PATH" TEST_LONG=1 tools/sdk java test
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies

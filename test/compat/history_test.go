@@ -2,14 +2,13 @@ package compat
 
 import (
 	"archive/tar"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/test/testbin"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -48,40 +47,15 @@ func (r release) requireCommit(t *testing.T) {
 	t.Skip(reason)
 }
 
-// buildMu prevents parallel tests from building the same program twice.
-var buildMu sync.Mutex
-
-// binary returns the path of the release's gesta, which is cached in bin/released. It is built with the caller's
-// GOFLAGS and -trimpath, so packages that have not changed since the release come from the build cache.
+// binary returns the path of the release's gesta.
 func (r release) binary(t *testing.T) string {
 	t.Helper()
 	testkit.Slow(t, "runs a released binary")
 	if r.name != releases[0].name && !*olderBinaries && *record == "" {
 		t.Skip("requires -older-binaries (make test-long): compiles an older release")
 	}
-	buildMu.Lock()
-	defer buildMu.Unlock()
-	path, err := filepath.Abs(filepath.Join("../../bin/released", "gesta-"+r.name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	building := fmt.Sprint(path, ".", os.Getpid())
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-pgo=off",
-		"-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./cmd/gesta")
-	build.Dir, build.Env = r.source(t), append(os.Environ(), "CGO_ENABLED=0")
-	if output, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", r.name, err, output)
-	}
-	if err := os.Rename(building, path); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	r.requireCommit(t)
+	return testbin.Released(t, r.name)
 }
 
 // unpack extracts an archive into a directory. Trailing zeros in a file take no disk space.

@@ -5,6 +5,7 @@
 // the type checker. Then they and the Go client write to and follow a cluster of three nodes whose leader is killed.
 // Their handlers' entities must follow the leadership from node to node.
 // Each example read side is killed and restarted while it indexes accounts.
+// In the long tier, the SDKs also run against the server of each release.
 //
 // The tests need the languages' package registries. Outside CI, a language that is not installed is skipped.
 package sdk

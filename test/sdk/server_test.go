@@ -19,9 +19,15 @@ import (
 // startServer runs the real binary on a new data directory until the test ends. env overrides its settings.
 func startServer(t *testing.T, env ...string) (grpc, http string) {
 	t.Helper()
+	return startServerOf(t, build(t)+"/gesta", env...)
+}
+
+// startServerOf is like startServer, but runs the given binary.
+func startServerOf(t *testing.T, program string, env ...string) (grpc, http string) {
+	t.Helper()
 	grpc, http = testkit.FreeAddr(t), testkit.FreeAddr(t)
-	cmd := withEnv(exec.Command(build(t)+"/gesta", "serve", "--data", filepath.Join(t.TempDir(), "data")),
-		"GESTA_GRPC="+grpc, "GESTA_HTTP="+http, "GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB")
+	cmd := withEnv(exec.Command(program, "serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", grpc, "--http", http),
+		"GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB")
 	cmd = withEnv(cmd, env...)
 	log := &readyLog{ready: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = log, log
