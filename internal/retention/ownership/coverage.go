@@ -211,7 +211,8 @@ func (s *Service) unsearchedCopies(ctx context.Context, q *search) []retention.H
 
 // unattributedCopies returns the places that may have data from the streams whose owners a search may have missed.
 func (s *Service) unattributedCopies(ctx context.Context, q *search) []retention.Holder {
-	if q.Attribution == nil || len(q.Attribution.Unowned)+len(q.ineffectiveParts()) == 0 {
+	lacksOwners := q.Attribution != nil && len(q.Attribution.Unowned)+len(q.ineffectiveParts()) > 0
+	if !lacksOwners && q.Coverage.TypeConflict == "" && q.Unchecked == "" {
 		return nil
 	}
 	return s.allCopies(ctx, q.Topic)
