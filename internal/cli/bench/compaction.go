@@ -44,9 +44,25 @@ func (o *embeddedNode) update(ctx context.Context, cfg *RetentionDiskConfig, res
 // retention every 5 seconds.
 const stablePeriod = 11 * time.Second
 
+// logSize is the most recent size of a compacted topic and its log.
+type logSize struct {
+	events, bytes uint64
+	since         time.Time
+}
+
+// isStable records a size, and reports whether it has lasted for stablePeriod. A change of the events restarts the
+// period too, because the node reports the bytes that they have freed only later.
+func (s *logSize) isStable(events, bytes uint64, now time.Time) bool {
+	if events != s.events || bytes != s.bytes {
+		*s = logSize{events: events, bytes: bytes, since: now}
+	}
+	return now.Sub(s.since) >= stablePeriod
+}
+
 // awaitCompaction waits until the log stops shrinking.
 func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *RetentionDiskConfig, res *RetentionDiskResult) error {
-	began, since := time.Now(), time.Now()
+	began := time.Now()
+	size := logSize{since: began}
 	defer o.watch(Compacting, 0, func() uint64 { return 0 })()
 	for time.Since(began) < cfg.Timeout {
 		t, err := o.client.Topic(ctx, compactedTopic)
@@ -56,10 +72,8 @@ func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *RetentionDiskCo
 		if t.Keep == nil || len(t.Keep.Shards) != 1 {
 			return errors.New("the node did not report its log size")
 		}
-		if now := t.Keep.Shards[0].Bytes; now != res.RemainingBytes {
-			res.RemainingBytes, since = now, time.Now()
-		}
-		if t.Events <= uint64(cfg.Keys) && time.Since(since) >= stablePeriod {
+		res.RemainingBytes = t.Keep.Shards[0].Bytes
+		if size.isStable(t.Events, res.RemainingBytes, time.Now()) && t.Events <= uint64(cfg.Keys) {
 			return nil
 		}
 		if err := retry.Sleep(ctx, growSample); err != nil {
