@@ -108,8 +108,6 @@ type Erasure struct {
 	RowKeys []string `json:"row_keys,omitempty"`
 	// RowKeysIncomplete is set if RowKeys may lack a key.
 	RowKeysIncomplete bool `json:"row_keys_incomplete,omitempty"`
-	// RowPredatesStream is set if the stream does not begin with the insertion of its captured row.
-	RowPredatesStream bool `json:"row_predates_stream,omitempty"`
 	// Repositories has the backup repositories that were known when this record, or one that it replaces, was requested.
 	Repositories []ErasureRepository `json:"repositories,omitempty"`
 	// Unmatched is set if the request found no stream. It has no tombstone and no receipt, but a restore repeats it.

@@ -372,7 +372,6 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 		before.RowKeysIncomplete = w.lacksRowKeys(before)
 		addRowKeys(&e, before.RowKeys...)
 		e.RowKeysIncomplete = e.RowKeysIncomplete || before.RowKeysIncomplete
-		e.RowPredatesStream = e.RowPredatesStream || before.RowPredatesStream
 	}
 	if commit != nil {
 		e.Actions = q.actions

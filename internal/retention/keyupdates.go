@@ -44,8 +44,8 @@ func mayBeCapturedRow(newest *eventwire.Recorded) bool {
 		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type)
 }
 
-// findRowKeys sets e.RowKeys, e.RowKeysIncomplete and e.RowPredatesStream. It returns no error, because an unreadable
-// event must not prevent an erasure. s may be nil.
+// findRowKeys sets e.RowKeys and e.RowKeysIncomplete. It returns no error, because an unreadable event must not
+// prevent an erasure. s may be nil.
 func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch) {
 	s = cmp.Or(s, &keySearch{})
 	s.once.Do(func() { s.err = w.prepareKeySearch(ctx, e.Topic, s) })
@@ -65,7 +65,6 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 	if !complete || err != nil || isImportedRow || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
 		e.RowKeysIncomplete = true
 	}
-	e.RowPredatesStream = oldest == nil || string(oldest.Type) != "RowInserted"
 }
 
 // prepareKeySearch sets s.removed, s.resyncs and s.unlinked.

@@ -63,8 +63,7 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 		if !ok {
 			continue
 		}
-		isNewRow := c.toIsFormer && !e.RowPredatesStream
-		mayHaveOtherKey := c.hasMoved() && len(values) > 0 && !isNewRow
+		mayHaveOtherKey := c.hasMoved() && len(values) > 0
 		key, known := c.otherKey(values)
 		if known && mayHaveOtherKey && slices.Contains(l.Topics(), c.to.Topic) {
 			add(c.to.Topic, fmt.Sprintf("the captured table appears to have changed its name, topic or key prefix, "+

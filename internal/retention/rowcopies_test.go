@@ -66,6 +66,8 @@ func TestKeyUpdateWhileATableMoves(t *testing.T) {
 		"other prefix":         {table("a", "old/", 0, false), table("a", "new/", 0, false)},
 		"renamed":              {table("a", "old/", 0, false), table("b", "new/", 0, false), table("a", "old/", 0, true)},
 		"copied by a trim":     {table("a", "new/", 0, false), table("a", "old/", 0, false)},
+		"moved, then dropped":  {table("a", "old/", 0, false), table("a", "new/", 0, false), table("a", "new/", 0, true)},
+		"listed, then dropped": {table("a", "old/", 7, false), table("b", "new/", 7, false), table("b", "new/", 7, true)},
 		"renamed, then listed": {table("a", "old/", 7, false), table("b", "new/", 7, false)},
 	} {
 		x := newCapture(t)
@@ -78,14 +80,11 @@ func TestKeyUpdateWhileATableMoves(t *testing.T) {
 
 		l := Lineage{Read: x.w.Log.Read, Topics: func() []string { return []string{"t"} }}
 		warnings := map[string]string{"new/eve": "key in t/old/,", "old/ann": "key in t/new/,", "new/carl": "key in t/old/,"}
-		if name == "renamed" { // only then is it known which layout is the former one
-			warnings["new/carl"] = ""
-		}
 		for key, want := range warnings {
 			for range 2 { // a repeated request has the same receipt
 				e, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "t", Key: key, Erase: true})
 				got := l.copiesOfRow(t.Context(), &e, layoutChangesOf("t", definitions))
-				if err != nil || len(got) != min(len(want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, want) {
+				if err != nil || len(got) != 1 || !strings.Contains(got[0].Reason, want) {
 					t.Errorf("%s, %s: got %v, %v; want %q", name, key, got, err, want)
 				}
 				x.round(time.Second)

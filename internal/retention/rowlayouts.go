@@ -37,11 +37,10 @@ func (l rowLayout) parseKey(key string) (values []string, ok bool) {
 	return values, values != nil
 }
 
-// layoutChange relates a table's layout to an earlier or later one.
+// layoutChange relates a table's layout to an earlier or later one. The definitions do not show which is earlier: a
+// trim copies them, and a drop marks only the layout that is current at the time.
 type layoutChange struct {
 	from, to rowLayout
-	// toIsFormer is set if only to has been dropped. The order of definitions proves nothing, because a trim copies them.
-	toIsFormer bool
 }
 
 // hasMoved reports whether the layouts use different streams, so that no record of a resync relates them.
@@ -77,15 +76,11 @@ func (c layoutChange) isSameColumn(own, other *tabledef.Column) bool {
 func layoutChangesOf(topic string, tables []*tabledef.Table) (all []layoutChange) {
 	var layouts []rowLayout
 	var identities []string
-	dropped := map[string]bool{} // by identity
 	for _, t := range tables {
 		for ; t != nil; t = t.Previous {
 			layout := layoutOf(t)
 			layouts = append(layouts, layout)
 			identities = append(identities, layout.identity())
-			if t.Dropped {
-				dropped[layout.identity()] = true
-			}
 		}
 	}
 	found := map[[2]string]bool{}
@@ -97,7 +92,7 @@ func layoutChangesOf(topic string, tables []*tabledef.Table) (all []layoutChange
 			pair := [2]string{identities[i], identities[j]}
 			if pair[0] != pair[1] && isSameTable(from.Table, to.Table) && !found[pair] {
 				found[pair] = true
-				all = append(all, layoutChange{from, to, dropped[pair[1]] && !dropped[pair[0]]})
+				all = append(all, layoutChange{from, to})
 			}
 		}
 	}
