@@ -22,7 +22,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-var backupLogMiB = flag.Int("backup-log-mib", 1024, "size of the log in the backup benchmarks; the idle hour also uses ten times that")
+var backupLogMiB = flag.Int("backup-log-mib", 1024, "size of the log in the backup benchmarks")
 
 // backupBench is a cluster with a client, and a store in a directory.
 type backupBench struct {
@@ -180,32 +180,26 @@ func BenchmarkBackupAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkBackupIdleHour measures the requests to the store in an idle hour, for two log sizes. The clock skips ahead
-// between rounds, which is equivalent because a round without a checkpoint makes no request.
+// BenchmarkBackupIdleHour measures the requests to the store in an idle hour, with the default interval. It takes a real
+// hour, because the backup also polls the store on timers, which do not follow the node's clock.
 func BenchmarkBackupIdleHour(b *testing.B) {
-	for _, mib := range []int{*backupLogMiB, 10 * *backupLogMiB} {
-		b.Run(fmt.Sprintf("log=%dMiB", mib), func(b *testing.B) {
-			x := newBackupBench(b, 1)
-			x.fill(mib)
-			x.backUp("1s")
-			hour := func() {
-				for range 12 {
-					x.ahead.Add(int64(5 * time.Minute))
-					<-time.After(1500 * time.Millisecond)
-				}
-			}
-			hour() // the first catalog after the upload lists every object
-			x.store.requests.Store(0)
-			x.store.bytes.Store(0)
-			cpu := cpuTime()
-			for b.Loop() {
-				hour()
-			}
-			b.ReportMetric(float64(x.store.requests.Load())/float64(b.N), "requests/hour")
-			b.ReportMetric(float64(x.store.bytes.Load())/float64(b.N), "bytes/hour")
-			b.ReportMetric(float64((cpuTime()-cpu).Milliseconds())/b.Elapsed().Seconds(), "cpu-ms/s")
-		})
+	x := newBackupBench(b, 1)
+	x.fill(*backupLogMiB)
+	x.backUp("5s")
+	// The first catalog after the upload lists every object, so skip the first hour, one checkpoint at a time.
+	for range 12 {
+		x.ahead.Add(int64(5 * time.Minute))
+		<-time.After(7 * time.Second)
 	}
+	x.store.requests.Store(0)
+	x.store.bytes.Store(0)
+	cpu := cpuTime()
+	for b.Loop() {
+		<-time.After(time.Hour)
+	}
+	b.ReportMetric(float64(x.store.requests.Load())/float64(b.N), "requests/hour")
+	b.ReportMetric(float64(x.store.bytes.Load())/float64(b.N), "bytes/hour")
+	b.ReportMetric(float64((cpuTime()-cpu).Milliseconds())/b.Elapsed().Seconds(), "cpu-ms/s")
 }
 
 // BenchmarkBackupMemory measures the peak growth of the live heap while a node uploads a backlog of chunks and segments
