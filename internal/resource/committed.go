@@ -17,6 +17,9 @@ const (
 // key is the stream key.
 const MetadataEntityKey = "entity_key"
 
+// MetadataImportIndex is the metadata entry that holds the index that an imported entity had in Committed.
+const MetadataImportIndex = "committed_index"
+
 // Further metadata entries of captured entities.
 const (
 	// MetadataGeneration marks an entity that webhooks receive with a generation. That is always 1, because a snapshot

@@ -125,7 +125,7 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		e.End = floor + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
 	default:
-		if mayBeCapturedRow(newest) {
+		if w.mayBeCapturedRow(ctx, newest, q.keySearch) {
 			w.findRowKeys(ctx, &e, q.keySearch)
 		}
 		e.End = newest.Revision + 1

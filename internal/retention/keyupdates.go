@@ -31,6 +31,9 @@ const (
 type keySearch struct {
 	deadline time.Time // or zero for none
 
+	capturedOnce sync.Once
+	captured     bool // the result of mayBeCaptured
+
 	once     sync.Once
 	removed  event.TopicRemoval
 	resyncs  []tableResync
@@ -38,10 +41,35 @@ type keySearch struct {
 	err      error
 }
 
-// mayBeCapturedRow reports whether a stream may belong to a captured row, given its newest event.
-func mayBeCapturedRow(newest *eventwire.Recorded) bool {
-	return strings.HasPrefix(newest.Type, "Row") ||
+// mayBeCapturedRow reports whether a stream may belong to a captured row, given its newest event. That event's type
+// cannot rule it out, because an application can continue the stream. s may be nil.
+func (w *Worker) mayBeCapturedRow(ctx context.Context, newest *eventwire.Recorded, s *keySearch) bool {
+	s = cmp.Or(s, &keySearch{})
+	s.capturedOnce.Do(func() { s.captured = w.mayBeCaptured(newest.Topic) })
+	hasRowType := strings.HasPrefix(newest.Type, "Row") ||
 		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type)
+	if s.captured || hasRowType {
+		return true
+	}
+	oldest, err := w.oldest(ctx, newest.Topic, newest.Key)
+	return err != nil || w.mayBeImportedRow(oldest)
+}
+
+// oldest returns a stream's oldest event, or nil.
+func (w *Worker) oldest(ctx context.Context, topic, key string) (*logscan.Event, error) {
+	spec := streamSpec(topic, key)
+	spec.Stale = true
+	return logscan.First(ctx, w.Log.Read, spec)
+}
+
+// mayBeImportedRow reports whether Committed may have captured a stream, given its oldest event or nil. That includes
+// every imported entity, because older versions of Committed did not mark the captured ones.
+func (w *Worker) mayBeImportedRow(oldest *logscan.Event) bool {
+	if oldest == nil || !fallback.IsImportedEntity(oldest) {
+		return false
+	}
+	e, err := oldest.Decode()
+	return err != nil || e.Metadata[resource.MetadataImportIndex] != "" || w.mayBeCaptured(e.Topic)
 }
 
 // findRowKeys sets e.RowKeys and e.RowKeysIncomplete. It returns no error, because an unreadable event must not
@@ -58,11 +86,8 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 	}
 	keys, complete := s.unlinked.Find(ctx, e.Key)
 	addRowKeys(e, keys...)
-	spec := streamSpec(e.Topic, e.Key)
-	spec.Stale = true
-	oldest, err := logscan.First(ctx, w.Log.Read, spec)
-	isImportedRow := oldest != nil && fallback.IsImportedEntity(oldest) && w.mayBeCaptured(e.Topic)
-	if !complete || err != nil || isImportedRow || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
+	oldest, err := w.oldest(ctx, e.Topic, e.Key)
+	if !complete || err != nil || w.mayBeImportedRow(oldest) || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
 		e.RowKeysIncomplete = true
 	}
 }

@@ -111,6 +111,17 @@ func TestRowCopiesAfterKeyUpdate(t *testing.T) {
 	}
 }
 
+func TestApplicationContinuesACapturedRow(t *testing.T) {
+	x := newCapture(t)
+	x.upgrade()
+	x.define("")
+	x.updateKey("old", "ann")
+	x.put("t", "ann", newID(), 1, nil)
+	x.put("t", "bob", newID(), 1, nil)
+	x.expectReceipt(eraseRequest{Key: "ann"}, false, "old")
+	x.expectReceipt(eraseRequest{Key: "bob"}, false)
+}
+
 // A new installation names exactly the updated keys, and never warns.
 func TestKeyLinksOutliveTheirEvents(t *testing.T) {
 	x := newCapture(t)

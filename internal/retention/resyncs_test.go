@@ -143,6 +143,22 @@ func TestEntitiesOfAnImportedTopic(t *testing.T) {
 	x.expectWarnings(true, "ann", "old")
 }
 
+// No source defines the table before the handover, or ever if the ingestable is retired.
+func TestImportedEntitiesWithoutASource(t *testing.T) {
+	x := newCapture(t)
+	for key, metadata := range map[string]map[string]string{
+		"captured":  {"committed_index": "1", "entity_key": "captured"},
+		"unmarked":  {"committed_index": "2"},
+		"continued": {"committed_index": "3", "entity_key": "continued"},
+		"proposed":  nil,
+	} {
+		x.commit(event.NewSystem("t", key, event.Expect{}, &event.Event{ID: key, Type: "upsert", Metadata: metadata}, nil))
+	}
+	x.put("t", "continued", newID(), 1, nil)
+	x.expectWarnings(true, "captured", "unmarked", "continued")
+	x.expectWarnings(false, "proposed")
+}
+
 func TestTableAddedToTopicOfEarlierRelease(t *testing.T) {
 	x := newCapture(t)
 	x.snapshot("RowRead", "a/ann")

@@ -79,7 +79,7 @@ func (o *typeOverlap) find(ctx context.Context, s *session, h *handover) error {
 	var imported, staged []overlap.Commit
 	commit, unmatched := overlap.Commit{}, 0
 	err := s.scan(ctx, commitsAfter(o.topic, h.from()), func(e *eventwire.Recorded, _ position.Position) bool {
-		index, _ := strconv.ParseUint(e.Metadata[metadataIndex], 10, 64) // 0 unless the entity was imported
+		index, _ := strconv.ParseUint(e.Metadata[resource.MetadataImportIndex], 10, 64) // 0 unless the entity was imported
 		if index > h.After && isCaptured(e) {
 			commit[entityKey(e)] = o.digest(e)
 		}

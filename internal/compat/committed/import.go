@@ -25,8 +25,6 @@ const (
 	importTopic  = escapedPrefix + "import"
 	importStream = "progress"
 	typeImported = "commit.imported"
-	// metadataIndex holds the index that an imported entity had in Committed.
-	metadataIndex = "committed_index"
 	// importOverhead is by how much a request may exceed the size of a proposal.
 	importOverhead = 2 * limits.MiB
 )
@@ -121,7 +119,7 @@ func (r *request) importStatus(c *catalog) (status ImportStatus, err error) {
 		if err != nil {
 			return status, err
 		}
-		if last.Offset > 0 && last.Metadata[metadataIndex] == "" {
+		if last.Offset > 0 && last.Metadata[resource.MetadataImportIndex] == "" {
 			status.Obstacle = fmt.Sprintf("type %.80s has entities that were not imported", typ.id)
 		} else if users := dependents(c, typ); len(users) > 0 {
 			status.Obstacle = fmt.Sprintf("it has the %s %.80s", users[0].kind, users[0].id)
@@ -195,7 +193,7 @@ func (r *request) importCommit(c *catalog, commit ImportedCommit, after importRe
 		if e.Version < 1 || e.Version > len(typ.versions) {
 			return newProblem(http.StatusBadRequest, "type_not_found", "type %.80q has no version %d", e.TypeID, e.Version)
 		}
-		metadata := map[string]string{metadataIndex: strconv.FormatUint(commit.Index, 10)}
+		metadata := map[string]string{resource.MetadataImportIndex: strconv.FormatUint(commit.Index, 10)}
 		if e.Captured {
 			// The ingestable that takes over must continue with these keys.
 			if err := r.RequireFeatureLevel(r.ctx, exactFeatureLevel, "importing captured entities"); err != nil {
