@@ -17,6 +17,9 @@ const (
 // key is the stream key.
 const MetadataEntityKey = "entity_key"
 
+// ImportTopic records the progress of an import from Committed, in the same commits as the imported entities.
+const ImportTopic = "committed.import"
+
 // MetadataImportIndex is the metadata entry that holds the index that an imported entity had in Committed.
 const MetadataImportIndex = "committed_index"
 

@@ -119,7 +119,7 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 			return e, 0, err
 		}
 		w.findRowKeys(ctx, &e, q.keySearch)
-		if floor > 0 && len(e.RowKeys) == 0 && w.mayBeCaptured(q.Topic) {
+		if floor > 0 && len(e.RowKeys) == 0 && w.mayBeCaptured(ctx, q.Topic, q.keySearch) {
 			e.RowKeysIncomplete = true // the links may have been deleted with the events
 		}
 		e.End = floor + 1
@@ -204,7 +204,7 @@ func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *eve
 	if err != nil || before == nil || before.Unmatched {
 		return false, 0, err
 	}
-	before.RowKeysIncomplete = w.lacksRowKeys(before)
+	before.RowKeysIncomplete = w.lacksRowKeys(ctx, before, q.keySearch)
 	end, tombstone := e.End, e.Offset
 	*e = *before
 	e.End, e.Offset, e.Removal = end, tombstone, 0
@@ -369,7 +369,7 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 		e.Reimport = before.Reimport
 	}
 	if before != nil {
-		before.RowKeysIncomplete = w.lacksRowKeys(before)
+		before.RowKeysIncomplete = w.lacksRowKeys(ctx, before, q.keySearch)
 		addRowKeys(&e, before.RowKeys...)
 		e.RowKeysIncomplete = e.RowKeysIncomplete || before.RowKeysIncomplete
 	}

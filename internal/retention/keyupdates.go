@@ -44,32 +44,9 @@ type keySearch struct {
 // mayBeCapturedRow reports whether a stream may belong to a captured row, given its newest event. That event's type
 // cannot rule it out, because an application can continue the stream. s may be nil.
 func (w *Worker) mayBeCapturedRow(ctx context.Context, newest *eventwire.Recorded, s *keySearch) bool {
-	s = cmp.Or(s, &keySearch{})
-	s.capturedOnce.Do(func() { s.captured = w.mayBeCaptured(newest.Topic) })
-	hasRowType := strings.HasPrefix(newest.Type, "Row") ||
-		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type)
-	if s.captured || hasRowType {
-		return true
-	}
-	oldest, err := w.oldest(ctx, newest.Topic, newest.Key)
-	return err != nil || w.mayBeImportedRow(oldest)
-}
-
-// oldest returns a stream's oldest event, or nil.
-func (w *Worker) oldest(ctx context.Context, topic, key string) (*logscan.Event, error) {
-	spec := streamSpec(topic, key)
-	spec.Stale = true
-	return logscan.First(ctx, w.Log.Read, spec)
-}
-
-// mayBeImportedRow reports whether Committed may have captured a stream, given its oldest event or nil. That includes
-// every imported entity, because older versions of Committed did not mark the captured ones.
-func (w *Worker) mayBeImportedRow(oldest *logscan.Event) bool {
-	if oldest == nil || !fallback.IsImportedEntity(oldest) {
-		return false
-	}
-	e, err := oldest.Decode()
-	return err != nil || e.Metadata[resource.MetadataImportIndex] != "" || w.mayBeCaptured(e.Topic)
+	return strings.HasPrefix(newest.Type, "Row") ||
+		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type) ||
+		w.mayBeCaptured(ctx, newest.Topic, s)
 }
 
 // findRowKeys sets e.RowKeys and e.RowKeysIncomplete. It returns no error, because an unreadable event must not
@@ -84,10 +61,14 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 		e.RowKeysIncomplete = true
 		return
 	}
-	keys, complete := s.unlinked.Find(ctx, e.Key)
+	captured := w.mayBeCaptured(ctx, e.Topic, s)
+	keys, complete := s.unlinked.Find(ctx, e.Key, captured)
 	addRowKeys(e, keys...)
-	oldest, err := w.oldest(ctx, e.Topic, e.Key)
-	if !complete || err != nil || w.mayBeImportedRow(oldest) || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
+	spec := streamSpec(e.Topic, e.Key)
+	spec.Stale = true
+	oldest, err := logscan.First(ctx, w.Log.Read, spec)
+	isImportedRow := captured && oldest != nil && fallback.IsImportedEntity(oldest)
+	if !complete || err != nil || isImportedRow || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
 		e.RowKeysIncomplete = true
 	}
 }
@@ -163,17 +144,44 @@ func (w *Worker) eachCoverage(ctx context.Context, prefix string, visit func(str
 
 // lacksRowKeys reports whether an earlier removal may have hidden key updates that its record does not name. Release 0.5
 // and earlier recorded neither the keys nor a cause.
-func (w *Worker) lacksRowKeys(before *event.Erasure) bool {
+func (w *Worker) lacksRowKeys(ctx context.Context, before *event.Erasure, s *keySearch) bool {
 	if before.RowKeysIncomplete || before.Cause != event.CauseUnknown || before.Event != "" {
 		return before.RowKeysIncomplete
 	}
-	return w.mayBeCaptured(before.Topic)
+	return w.mayBeCaptured(ctx, before.Topic, s)
 }
 
-// mayBeCaptured reports whether a topic has a table definition, or whether that cannot be determined.
-func (w *Worker) mayBeCaptured(topic string) bool {
-	definitions, _, err := w.Log.Streams([]byte(event.Tables), []byte(topic+"/"), nil, false, 1)
-	return len(definitions) > 0 || err != nil
+// mayBeCaptured reports whether a topic has a table definition or entities from Committed, or whether that cannot be
+// determined. Any imported entity counts, because older versions of Committed did not mark the captured ones. s may be nil.
+func (w *Worker) mayBeCaptured(ctx context.Context, topic string, s *keySearch) bool {
+	s = cmp.Or(s, &keySearch{})
+	s.capturedOnce.Do(func() {
+		s.captured = w.mayHaveStreams(event.Tables, topic+"/") || w.mayHaveImportedEntities(ctx, topic)
+	})
+	return s.captured
+}
+
+// mayHaveStreams reports whether a topic has a stream with a key prefix, or cannot be listed.
+func (w *Worker) mayHaveStreams(topic, prefix string) bool {
+	streams, _, err := w.Log.Streams([]byte(topic), []byte(prefix), nil, false, 1)
+	return len(streams) > 0 || err != nil
+}
+
+// mayHaveImportedEntities reports whether a topic still has an entity from Committed, or cannot be read.
+// An import precedes all other events of its topics.
+func (w *Worker) mayHaveImportedEntities(ctx context.Context, topic string) bool {
+	hasImported := w.mayHaveStreams(resource.ImportTopic, "") || w.Shard.RevisionFloor([]byte(resource.ImportTopic)) > 0
+	if !hasImported {
+		return false
+	}
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Stale: true}
+	spec.Types = [][]byte{[]byte(resource.TypeUpsert), []byte(resource.TypeDelete)}
+	oldest, err := logscan.First(ctx, w.Log.Read, spec)
+	if oldest == nil {
+		return err != nil
+	}
+	e, err := oldest.Decode()
+	return err != nil || e.Metadata[resource.MetadataImportIndex] != ""
 }
 
 // addLinkedKeys adds the keys to which the stream has a link after an offset.

@@ -146,17 +146,45 @@ func TestEntitiesOfAnImportedTopic(t *testing.T) {
 // No source defines the table before the handover, or ever if the ingestable is retired.
 func TestImportedEntitiesWithoutASource(t *testing.T) {
 	x := newCapture(t)
-	for key, metadata := range map[string]map[string]string{
-		"captured":  {"committed_index": "1", "entity_key": "captured"},
-		"unmarked":  {"committed_index": "2"},
-		"continued": {"committed_index": "3", "entity_key": "continued"},
-		"proposed":  nil,
-	} {
-		x.commit(event.NewSystem("t", key, event.Expect{}, &event.Event{ID: key, Type: "upsert", Metadata: metadata}, nil))
+	x.put("committed.import", "progress", newID(), 1, nil)
+	for _, key := range []string{"unchanged", "continued", "compacted"} {
+		e := &event.Event{ID: key, Type: "upsert", Metadata: map[string]string{"committed_index": "1"}}
+		x.commit(event.NewSystem("t", key, event.Expect{}, e, nil))
 	}
+	x.continueAndCompact("compacted")
 	x.put("t", "continued", newID(), 1, nil)
-	x.expectWarnings(true, "captured", "unmarked", "continued")
-	x.expectWarnings(false, "proposed")
+	x.put("t", "own", newID(), 1, nil)
+	x.expectWarnings(true, "unchanged", "continued", "compacted")
+	x.expectWarnings(false, "own")
+}
+
+func TestEntitiesOfATopicThatWasNotImported(t *testing.T) {
+	x := newCapture(t)
+	x.put("committed.import", "progress", newID(), 1, nil)
+	x.commit(event.NewSystem("t", "ann", event.Expect{}, &event.Event{ID: "proposed", Type: "upsert"}, nil))
+	x.continueAndCompact("bob")
+	x.expectWarnings(false, "ann", "bob")
+}
+
+// continueAndCompact leaves only an application's event in a stream.
+func (x *capture) continueAndCompact(key string) {
+	x.put("t", key, newID(), 1, nil)
+	x.put("t", key, newID(), 1, nil)
+	x.compact("another")
+	if got := x.revisions("t", key); len(got) != 1 {
+		x.t.Fatalf("compaction has left the revisions %v, want one", got)
+	}
+}
+
+func TestApplicationContinuesARowOfEarlierRelease(t *testing.T) {
+	x := newCapture(t)
+	x.define("")
+	x.updateKey("old", "ann")
+	x.upgrade()
+	x.continueAndCompact("ann")
+	x.put("t", "own", newID(), 1, nil)
+	x.expectWarnings(true, "ann")
+	x.expectWarnings(false, "own")
 }
 
 func TestTableAddedToTopicOfEarlierRelease(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 // Each commit starts with a record of the progress that expects its predecessor, so it is stored exactly once.
 
 const (
-	importTopic  = escapedPrefix + "import"
+	importTopic  = resource.ImportTopic
 	importStream = "progress"
 	typeImported = "commit.imported"
 	// importOverhead is by how much a request may exceed the size of a proposal.

@@ -79,13 +79,16 @@ func NewKeyUpdates(
 	return k
 }
 
-// isNeeded reports whether a stream has a row of a topic whose key updates may lack links.
-func (k *KeyUpdates) isNeeded(ctx context.Context, stream event.ReadSpec) (bool, error) {
+// isNeeded reports whether a stream may have a row of a topic whose key updates may lack links.
+func (k *KeyUpdates) isNeeded(ctx context.Context, stream event.ReadSpec, captured bool) (bool, error) {
 	stream.Limit = shortStreamEvents
+	var examined, revision uint64
 	for e, err := range logscan.Events(ctx, k.read, stream) {
 		if err != nil {
 			return false, err
 		}
+		examined++
+		revision = e.Revision
 		switch {
 		case !isRow(e) || !sourceEventID.Match(e.ID): // imported entities can precede the captured ones
 		case k.isUnlinked(e):
@@ -93,6 +96,10 @@ func (k *KeyUpdates) isNeeded(ctx context.Context, stream event.ReadSpec) (bool,
 		default:
 			return k.startsUnlinked()
 		}
+	}
+	hasUnseenEvents := examined < revision || examined == shortStreamEvents
+	if captured && hasUnseenEvents {
+		return k.startsUnlinked()
 	}
 	return false, nil
 }
@@ -105,9 +112,10 @@ func (k *KeyUpdates) isUnlinked(e *logscan.Event) bool {
 
 // Find returns the keys to or from which a stream's row appears to have moved. The result is incomplete for any row that
 // a source without links may have captured, because such a source recorded neither its resyncs nor its skipped changes.
-func (k *KeyUpdates) Find(ctx context.Context, key string) (keys []string, complete bool) {
+// captured means that the topic has captured rows, so a stream may have one even if only an application's events remain.
+func (k *KeyUpdates) Find(ctx context.Context, key string, captured bool) (keys []string, complete bool) {
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(k.topic), Key: []byte(key), Stale: true}
-	if needed, err := k.isNeeded(ctx, spec); !needed {
+	if needed, err := k.isNeeded(ctx, spec, captured); !needed {
 		return nil, err == nil
 	}
 	complete = true
