@@ -53,10 +53,7 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
 		until = e.Due.Add(rewriteMargin)
 	}
-	since := e.Since
-	if followsRemoval(e) { // Since omits the events that the stream had already lost
-		since = time.Time{}
-	}
+	since := copiesSince(e)
 	for _, t := range b.Timelines {
 		if !t.Current {
 			// Without ranges, the timeline is incomplete or cannot be read.
@@ -81,6 +78,14 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		}
 	}
 	return all
+}
+
+// copiesSince returns the earliest time at which a backup may have copied an erasure's events, or zero if it is unknown.
+func copiesSince(e *event.Erasure) time.Time {
+	if followsRemoval(e) { // Since omits the events that the stream had already lost
+		return time.Time{}
+	}
+	return e.Since
 }
 
 // overlaps reports whether any of the periods has a time in [from, to].

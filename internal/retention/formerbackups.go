@@ -50,7 +50,7 @@ func (s *Erasures) repositoriesToRecord(ctx context.Context) []event.ErasureRepo
 func (o *clusterState) formerRepositories(e *event.Erasure) (all []Holder) {
 	for _, r := range mergeRepositories(o.repositories, e.Repositories) {
 		inUse := r.Until.IsZero() && slices.Contains(o.repositories, r)
-		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(e.Since) && !followsRemoval(e)
+		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(copiesSince(e))
 		if !inUse && !predates {
 			all = append(all, Holder{HolderBackup, r.Backup, formerReason(r)})
 		}

@@ -20,6 +20,9 @@ type Part struct {
 	End    uint64    `json:"end,omitempty"`
 	Events uint64    `json:"events,omitempty"`
 	Since  time.Time `json:"since,omitzero"`
+	// CoversSince is set if the part represents other erasures too. It replaces Since in the receipt, which then also
+	// names the backups of their events.
+	CoversSince *time.Time `json:"-"`
 }
 
 // Receipts returns the receipt of each part, or nil for one that the log lacks. The topic may have been deleted.
@@ -36,6 +39,9 @@ func (s *Erasures) Receipts(
 		var indexes []int
 		for _, part := range some {
 			record, exists := part.among(records[Part{Key: part.Key, Event: part.Event}])
+			if part.CoversSince != nil {
+				record.Since = *part.CoversSince
+			}
 			if exists {
 				found = append(found, record)
 				indexes = append(indexes, len(all))

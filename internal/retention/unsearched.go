@@ -143,6 +143,8 @@ type Deletions struct {
 	Recorded bool
 	// KeyedEvents and KeylessEvents are set if such events have been erased individually, which notifies no reader.
 	KeyedEvents, KeylessEvents bool
+	// Since is the recorded time of the oldest removed event, or zero if it is unknown.
+	Since time.Time
 	// Last is set only by ExpediteTopic.
 	Last []event.Erasure
 
@@ -156,6 +158,9 @@ type Deletions struct {
 func (d *Deletions) LostStreams() bool { return d.deleted }
 
 func (d *Deletions) add(f *eraseResult) {
+	if since := copiesSince(&f.Erasure); !d.Recorded || since.Before(d.Since) {
+		d.Since = since
+	}
 	d.Recorded = true
 	d.KeyedEvents = d.KeyedEvents || f.Event != "" && f.Key != ""
 	d.KeylessEvents = d.KeylessEvents || f.Event != "" && f.Key == ""

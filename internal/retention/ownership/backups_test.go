@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/client"
 )
 
 func TestReceiptsNameRestorePointsWithRemovedEvents(t *testing.T) {
@@ -37,4 +39,25 @@ func TestReceiptsNameRestorePointsWithRemovedEvents(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The search cannot read the streams that were erased before it.
+func TestReceiptNamesRestorePointsOfEarlierErasures(t *testing.T) {
+	onArticles(t, "owners: [data.author]", func(t *testing.T, f *fixture) {
+		f.apply(fmt.Sprintf("{kind: backup, name: offsite, to: {directory: %q}}", t.TempDir()))
+		f.put("user/18", `{}`)
+		must(f.db.CreateRestorePoint(t.Context(), "offsite", "unrelated"))(t)
+		for _, key := range []string{"b", "a", "c"} {
+			<-time.After(5 * time.Second)
+			f.put("article/"+key, `{"author":"17"}`)
+			must(f.db.CreateRestorePoint(t.Context(), "offsite", key))(t)
+			must(f.db.Erase(t.Context(), "article", []string{key}, client.EraseOptions{Now: true}))(t)
+		}
+		f.eraseNow()
+		for point, named := range map[string]bool{"unrelated": false, "a": true, "b": true, "c": true} {
+			if holders := fmt.Sprint(f.receipt().Holders); strings.Contains(holders, "restore point "+point+" ") != named {
+				t.Errorf("got %s; want restore point %s to be named: %t", holders, point, named)
+			}
+		}
+	})
 }

@@ -224,7 +224,11 @@ func (p *report) addErasure(totals *gestav1.OwnerErasureTopic, t target, e *gest
 
 // addDeletions adds the progress of the deletions and erasures that preceded the end of a search.
 func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error {
-	receipts, err := s.Erasures.Receipts(ctx, q.Topic, q.Deletions, nil)
+	parts := slices.Clone(q.Deletions)
+	for i := range parts {
+		parts[i].CoversSince = &q.DeletionsSince
+	}
+	receipts, err := s.Erasures.Receipts(ctx, q.Topic, parts, nil)
 	for _, e := range receipts {
 		pending := e != nil && e.GetState() != retention.StateErased
 		if pending {

@@ -89,6 +89,8 @@ type search struct {
 	Unchecked string `json:"unchecked,omitempty"`
 	// Deletions is the result of retention.Erasures.ExpediteTopic.
 	Deletions []retention.Part `json:"deletions,omitempty"`
+	// DeletionsSince is the Since of that result. Release 0.5 drops it, which makes it unknown.
+	DeletionsSince time.Time `json:"deletions_since,omitzero"`
 	// Attribution is set when the search starts, and Coverage when it ends. Release 0.5 drops both.
 	Attribution *attribution `json:"attribution,omitempty"`
 	Coverage    *coverage    `json:"coverage,omitempty"`
