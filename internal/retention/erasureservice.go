@@ -56,8 +56,8 @@ type Reader struct {
 	Shard      uint32
 	Offset     uint64
 	Reads      func(topic string) bool
-	// HasParked reports whether the reader has parked a stream, or one of its events. It is nil if no stream is parked.
-	HasParked func(topic, key string) bool
+	// Parked has the keys of the streams that the reader has parked, or of which it has parked an event, by topic.
+	Parked map[string][]string
 	// Residue describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
 	// if no such output is known.
 	Residue string
@@ -167,7 +167,8 @@ type eraseResult struct {
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 
-	offset uint64 // offset of the request in the log, or 0 if nothing was written
+	offset     uint64       // offset of the request in the log, or 0 if nothing was written
+	represents *represented // set only for a Part that represents other erasures
 }
 
 // DeleteStream deletes a stream.

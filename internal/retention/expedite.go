@@ -16,6 +16,7 @@ import (
 //
 // The result's Last has the erasure of each shard that will complete last. Replicas apply removals in order, so its
 // receipt covers all the others. The erasure with each shard's newest tombstone follows, and does the same for readers.
+// Further erasures follow if they have recorded other backup repositories.
 func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d Deletions, _ error) {
 	info, err := s.topic(ctx, topic)
 	if err != nil {
@@ -23,6 +24,7 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d
 	}
 	last := map[uint32]event.Erasure{}
 	newest := map[uint32]event.Erasure{}
+	byRepository := map[string]event.Erasure{}
 	q := listRequest{Topic: topic, Limit: maxErasuresPerCall, Coverage: true}
 	for {
 		page, err := s.listShards(ctx, q, info.Shards)
@@ -32,6 +34,7 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d
 		if len(page) == 0 {
 			maps.DeleteFunc(newest, func(shard uint32, e event.Erasure) bool { return e.Offset == last[shard].Offset })
 			d.Last = slices.AppendSeq(slices.Collect(maps.Values(last)), maps.Values(newest))
+			d.Last = addOtherRepositories(d.Last, byRepository)
 			return s.addInputDeletions(ctx, d, topic)
 		}
 		slices.SortFunc(page, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
@@ -51,8 +54,25 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d
 			if e.Event == "" && e.Offset > newest[e.Shard].Offset {
 				newest[e.Shard] = e.Erasure
 			}
+			for _, r := range e.Repositories {
+				if other, known := byRepository[r.Location]; !known || e.Requested.After(other.Requested) {
+					byRepository[r.Location] = e.Erasure
+				}
+			}
 		}
 	}
+}
+
+// addOtherRepositories adds an erasure to a list for each location that none in the list has recorded.
+func addOtherRepositories(all []event.Erasure, byLocation map[string]event.Erasure) []event.Erasure {
+	for _, location := range slices.Sorted(maps.Keys(byLocation)) {
+		isThere := func(r event.ErasureRepository) bool { return r.Location == location }
+		hasRecorded := func(e event.Erasure) bool { return slices.ContainsFunc(e.Repositories, isThere) }
+		if !slices.ContainsFunc(all, hasRecorded) {
+			all = append(all, byLocation[location])
+		}
+	}
+	return all
 }
 
 // expedite implements ExpediteTopic for a page of erasures, and returns them with their new deadlines.

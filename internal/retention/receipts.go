@@ -355,7 +355,7 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 		return ""
 	case f.Event != "":
 		return "may have received the event and is not notified of its erasure; clean up its output manually"
-	case r.HasParked != nil && r.HasParked(f.Topic, f.Key):
+	case slices.ContainsFunc(r.Parked[f.Topic], f.coversParked):
 		return fmt.Sprintf("the stream is blocked by a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
 			usertext.ShellWord(f.Topic+"/"+f.Key))
 	case !had && r.Kind == HolderSource: // a restore erases the copies itself
@@ -370,8 +370,15 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 
 // precedes reports whether the stream may have been deleted before a restart, whose time has millisecond precision.
 func (f *eraseResult) precedes(restart time.Time) bool {
-	deleted := earlier(f.Requested, cmp.Or(f.Deleted, f.Requested))
-	return !restart.IsZero() && !restart.Before(deleted.Truncate(time.Millisecond))
+	return !restart.IsZero() && !restart.Before(f.deletionTime().Truncate(time.Millisecond))
+}
+
+// deletionTime returns when the stream was deleted or, if the record represents others, the first of them.
+func (f *eraseResult) deletionTime() time.Time {
+	if f.represents != nil {
+		return f.represents.Deletion
+	}
+	return earlier(f.Requested, cmp.Or(f.Deleted, f.Requested))
 }
 
 // nodeCopyReason returns the reason why a node may still have the erased events, or "" if it does not have them.

@@ -17,7 +17,7 @@ func TestReaderCopyReason(t *testing.T) {
 	single := stream
 	single.Event = "e1"
 	reads := func(topic string) bool { return topic == "people" }
-	holds := func(_, key string) bool { return key == "1" }
+	holds := map[string][]string{"people": {"1"}}
 	for _, c := range []struct {
 		of   *eraseResult
 		r    Reader
@@ -26,7 +26,7 @@ func TestReaderCopyReason(t *testing.T) {
 		{&stream, Reader{Shard: 3, Offset: 10}, ""},
 		{&stream, Reader{Shard: 3, Offset: 10, Residue: "look there"}, "look there"},
 		{&stream, Reader{Shard: 3, Offset: 9, Residue: "look there"}, "has not reached the deletion"},
-		{&stream, Reader{Shard: 3, Offset: 10, Name: "table", HasParked: holds}, "gesta subscriptions replay table people/1"},
+		{&stream, Reader{Shard: 3, Offset: 10, Name: "table", Parked: holds}, "gesta subscriptions replay table people/1"},
 		{&stream, Reader{Shard: 3, Offset: 10, Restarted: requested.Truncate(time.Millisecond), Remedy: "rebuild"}, "may have skipped it; rebuild"},
 		{&stream, Reader{Shard: 3, Offset: 10, Restarted: requested.Add(-time.Minute)}, ""},
 		{&repeated, Reader{Shard: 3, Offset: 10, Restarted: requested.Add(-time.Minute)}, "may have skipped it"},

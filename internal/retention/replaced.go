@@ -20,9 +20,8 @@ type Part struct {
 	End    uint64    `json:"end,omitempty"`
 	Events uint64    `json:"events,omitempty"`
 	Since  time.Time `json:"since,omitzero"`
-	// CoversSince is set if the part represents other erasures too. It replaces Since in the receipt, which then also
-	// names the backups of their events.
-	CoversSince *time.Time `json:"-"`
+	// Represents is set if the receipt must also name the copies of the topic's earlier erasures.
+	Represents *Oldest `json:"-"`
 }
 
 // Receipts returns the receipt of each part, or nil for one that the log lacks. The topic may have been deleted.
@@ -39,8 +38,9 @@ func (s *Erasures) Receipts(
 		var indexes []int
 		for _, part := range some {
 			record, exists := part.among(records[Part{Key: part.Key, Event: part.Event}])
-			if part.CoversSince != nil {
-				record.Since = *part.CoversSince
+			if part.Represents != nil {
+				record.represents = &represented{Oldest: *part.Represents}
+				record.Since = part.Represents.Event
 			}
 			if exists {
 				found = append(found, record)
@@ -48,7 +48,11 @@ func (s *Erasures) Receipts(
 			}
 			all = append(all, nil)
 		}
-		for i, receipt := range s.receipts(ctx, s.collectClusterState(ctx, found), topic, found, outputs) {
+		state := s.collectClusterState(ctx, found)
+		if err := s.addParkedErasures(ctx, topic, found, state.readers); err != nil {
+			return nil, err
+		}
+		for i, receipt := range s.receipts(ctx, state, topic, found, outputs) {
 			all[indexes[i]] = receipt
 		}
 	}

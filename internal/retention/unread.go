@@ -125,7 +125,8 @@ func addUnread(all []coverage.Unread, u coverage.Unread) []coverage.Unread {
 func (f *eraseResult) unreadHolders() (all []Holder) {
 	const reason = "may have missed the deletion when the topic was deleted; check it, and delete the data manually"
 	for _, u := range f.Unread {
-		if f.Event == "" && u.After < f.Offset && f.Offset <= u.UpTo {
+		hasTombstone := u.After < f.Offset && (f.Offset <= u.UpTo || f.represents != nil)
+		if f.Event == "" && hasTombstone {
 			all = append(all, Holder{u.Kind, u.Name, reason})
 		}
 	}

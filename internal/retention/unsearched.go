@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -143,8 +144,7 @@ type Deletions struct {
 	Recorded bool
 	// KeyedEvents and KeylessEvents are set if such events have been erased individually, which notifies no reader.
 	KeyedEvents, KeylessEvents bool
-	// Since is the recorded time of the oldest removed event, or zero if it is unknown.
-	Since time.Time
+	Oldest                     Oldest
 	// Last is set only by ExpediteTopic.
 	Last []event.Erasure
 
@@ -158,8 +158,12 @@ type Deletions struct {
 func (d *Deletions) LostStreams() bool { return d.deleted }
 
 func (d *Deletions) add(f *eraseResult) {
-	if since := copiesSince(&f.Erasure); !d.Recorded || since.Before(d.Since) {
-		d.Since = since
+	if since := copiesSince(&f.Erasure); !d.Recorded || since.Before(d.Oldest.Event) {
+		d.Oldest.Event = since
+	}
+	if f.Event == "" {
+		deleted := f.deletionTime()
+		d.Oldest.Deletion = earlier(deleted, cmp.Or(d.Oldest.Deletion, deleted))
 	}
 	d.Recorded = true
 	d.KeyedEvents = d.KeyedEvents || f.Event != "" && f.Key != ""

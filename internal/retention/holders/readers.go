@@ -119,12 +119,13 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 		if !known && !complete && residue == "" {
 			residue = "may have skipped the deletion; a node did not report its restarts, so check again later"
 		}
+		parked := map[string][]string{}
+		for _, h := range l.GetHeld() {
+			parked[h.GetTopic()] = append(parked[h.GetTopic()], h.GetKey())
+		}
 		all = append(all, retention.Reader{
 			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residue,
-			Restarted: restarted, Remedy: skippedDeletionRemedy(r.Name, spec),
-			HasParked: func(topic, key string) bool {
-				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return h.GetTopic() == topic && h.GetKey() == key })
-			},
+			Restarted: restarted, Remedy: skippedDeletionRemedy(r.Name, spec), Parked: parked,
 		})
 	}
 	subscriptions, _, _ := f.meta.Resources(resource.KindSubscription)

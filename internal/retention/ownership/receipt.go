@@ -148,6 +148,8 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 			}
 		}
 		p.describeSearch(p.Topics[slices.Index(r.Topics, q.Topic)], &q)
+	}
+	for _, q := range slices.Concat(r.Request.Searches, r.Former) {
 		if err := s.addDeletions(ctx, p, &q); err != nil {
 			return err
 		}
@@ -226,7 +228,7 @@ func (p *report) addErasure(totals *gestav1.OwnerErasureTopic, t target, e *gest
 func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error {
 	parts := slices.Clone(q.Deletions)
 	for i := range parts {
-		parts[i].CoversSince = &q.DeletionsSince
+		parts[i].Represents = &q.Oldest
 	}
 	receipts, err := s.Erasures.Receipts(ctx, q.Topic, parts, nil)
 	for _, e := range receipts {

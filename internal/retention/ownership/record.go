@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -48,10 +49,25 @@ type record struct {
 	Copies []retention.Holder `json:"copies,omitempty"`
 	// Stalled names the subscriptions that were not delivering when a search ended.
 	Stalled []string `json:"stalled,omitempty"`
+	// Former has the deletions that earlier requests have covered, in topics that the newest one does not search.
+	Former  []search `json:"former,omitempty"`
 	Request request  `json:"request"`
 
 	revision uint64 // 0 if the record has not been stored
 	erased   *batch // the batch that has just been erased, which save stores again with its results
+}
+
+// retainDeletions updates r.Former before a request with the given searches replaces r.Request.
+func (r *record) retainDeletions(next []search) {
+	earlier := slices.Concat(r.Former, r.Request.Searches)
+	r.Former = nil
+	for _, q := range earlier {
+		repeats := func(other search) bool { return other.Topic == q.Topic && !other.isLookup() }
+		if len(q.Deletions) > 0 && !slices.ContainsFunc(next, repeats) {
+			topic := resource.OwnedTopic{Topic: q.Topic}
+			r.Former = append(r.Former, search{OwnedTopic: topic, Deletions: q.Deletions, Oldest: q.Oldest})
+		}
+	}
 }
 
 // request is an owner's newest request, with its progress. Backups decode it with event.ParseOwnerRequest.
@@ -89,8 +105,8 @@ type search struct {
 	Unchecked string `json:"unchecked,omitempty"`
 	// Deletions is the result of retention.Erasures.ExpediteTopic.
 	Deletions []retention.Part `json:"deletions,omitempty"`
-	// DeletionsSince is the Since of that result. Release 0.5 drops it, which makes it unknown.
-	DeletionsSince time.Time `json:"deletions_since,omitzero"`
+	// Oldest is part of that result. Release 0.5 drops it, which makes it unknown.
+	Oldest retention.Oldest `json:"oldest,omitzero"`
 	// Attribution is set when the search starts, and Coverage when it ends. Release 0.5 drops both.
 	Attribution *attribution `json:"attribution,omitempty"`
 	Coverage    *coverage    `json:"coverage,omitempty"`

@@ -199,6 +199,7 @@ func (s *Service) submit(ctx context.Context, q *gestav1.EraseOwnerRequest, sear
 		}
 	}
 	now := q.GetNow() || (r.Request.Now && !r.Request.Finished) // a promised deadline is never postponed
+	r.retainDeletions(searches)
 	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches}
 	if now {
 		r.Request.Unscheduled = r.Stored

@@ -200,7 +200,7 @@ func (s *Service) expediteDeletions(ctx context.Context, q *search, now bool) (d
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return d, err
 	}
-	q.DeletionsSince = d.Since
+	q.Oldest = d.Oldest
 	for _, e := range d.Last {
 		part := retention.Part{Key: e.Key, Event: e.Event, End: e.End, Events: e.Events, Since: e.Since}
 		q.Deletions = append(q.Deletions, part)
