@@ -50,6 +50,7 @@ type record struct {
 	// Stalled names the subscriptions that were not delivering when a search ended.
 	Stalled []string `json:"stalled,omitempty"`
 	// Former has the deletions that earlier requests have covered, in topics that the newest one does not search.
+	// Release 0.5 drops it.
 	Former  []search `json:"former,omitempty"`
 	Request request  `json:"request"`
 

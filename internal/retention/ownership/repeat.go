@@ -175,6 +175,11 @@ func (s *Service) storeRepetition(ctx context.Context, one *repetition) error {
 	if r.revision == 0 {
 		r = &record{Ownership: newest.Ownership, Owner: newest.Owner, Series: rand.Text()}
 	}
+	var searches []search
+	for _, q := range one.searches {
+		searches = append(searches, q.search)
+	}
+	r.retainDeletions(searches)
 	r.Request = request{Time: newest.Requested, Ended: newest.Ended, Subject: newest.Subject, Now: true, Repeated: true}
 	if newest.OwnershipDiffers {
 		r.Request.Warnings = []string{differenceWarning}
