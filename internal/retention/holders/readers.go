@@ -97,12 +97,23 @@ func beforeNextInput(ctx context.Context, log retention.Log, scope derivedScope,
 	return upTo, nil
 }
 
-// ErasureReaders returns the subscriptions and derived topics that may have read erased events. The list is incomplete
-// if some subscriptions cannot be queried.
+// unknownReaders returns a reader for each shard that represents the subscriptions that could not be listed.
+func unknownReaders(shards []uint32, cause error) (all []retention.Reader) {
+	for _, shard := range shards {
+		all = append(all, retention.Reader{
+			Kind: retention.HolderSubscription, Name: "*", Shard: shard, Offset: math.MaxUint64,
+			Reads:   func(string) bool { return true },
+			Residue: "the subscriptions could not be listed, so check again later: " + cause.Error(),
+		})
+	}
+	return all
+}
+
+// ErasureReaders returns the subscriptions and derived topics that may have read erased events.
 func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []retention.Reader) {
 	list, err := f.o.Consumers.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
 	if err != nil {
-		f.o.Logger.Warn("cannot list subscriptions; the erasure receipt is incomplete", "error", err)
+		all = unknownReaders(shards, err)
 	}
 	restarts, complete := f.o.Consumers.RestartTimes(ctx) // after the list, so that it includes any restart that moved a listed lane
 	for _, l := range list.GetLanes() {
