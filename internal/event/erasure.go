@@ -3,6 +3,7 @@ package event
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"time"
 
@@ -134,6 +135,22 @@ type Rewrite struct {
 	Offset  uint64    `json:"offset"`
 	Due     time.Time `json:"due"`
 	Removal uint64    `json:"removal"`
+	// Earlier has the newest rewrites of earlier uses of the key, oldest first. Their receipts must not wait until the
+	// replicas and views have applied this one.
+	Earlier []Rewrite `json:"earlier,omitempty"`
+}
+
+// maxEarlierRewrites limits the record of a key that is erased repeatedly. An older receipt waits for the oldest rewrite.
+const maxEarlierRewrites = 4
+
+// Covering returns the oldest known rewrite that has removed the revisions before end, which must not exceed r.End.
+func (r Rewrite) Covering(end uint64) Rewrite {
+	for _, earlier := range r.Earlier {
+		if earlier.End >= end {
+			return earlier
+		}
+	}
+	return r
 }
 
 // LastRewrite returns the Rewritten of a record that replaces e.
@@ -141,7 +158,13 @@ func (e *Erasure) LastRewrite() Rewrite {
 	if e.Removal == 0 || e.Unmatched {
 		return e.Rewritten
 	}
-	return Rewrite{End: e.End, Offset: e.Offset, Due: e.Due, Removal: e.Removal}
+	previous, earlier := e.Rewritten, e.Rewritten.Earlier
+	if 0 < previous.End && previous.End < e.End {
+		previous.Earlier = nil
+		earlier = append(slices.Clip(earlier), previous)
+	}
+	earlier = earlier[max(0, len(earlier)-maxEarlierRewrites):]
+	return Rewrite{End: e.End, Offset: e.Offset, Due: e.Due, Removal: e.Removal, Earlier: earlier}
 }
 
 // Name returns the key of the erasure's stream in the Erasures topic. The topic is followed by a slash for a whole

@@ -89,9 +89,10 @@ func (p Part) among(records []eraseResult) (_ eraseResult, exists bool) {
 		case p.End == 0:
 			return f.reported(), true
 		case f.Rewritten.End >= p.End:
-			f.Offset = f.Rewritten.Offset
-			f.Due = f.Rewritten.Due
-			f.Removal = f.Rewritten.Removal
+			rewrite := f.Rewritten.Covering(p.End)
+			f.Offset = rewrite.Offset
+			f.Due = rewrite.Due
+			f.Removal = rewrite.Removal
 		case f.End != 0 && f.End < p.End: // a recovery has undone the part
 			continue
 		}
