@@ -177,17 +177,17 @@ func (s *Service) storeRepetition(ctx context.Context, one *repetition) error {
 	}
 	var searches []search
 	for _, q := range one.searches {
-		searches = append(searches, q.search)
+		superseded := func(earlier search) bool { return earlier.Topic == q.Topic }
+		searches = append(slices.DeleteFunc(searches, superseded), q.search)
 	}
 	r.retainDeletions(searches)
 	r.Request = request{Time: newest.Requested, Ended: newest.Ended, Subject: newest.Subject, Now: true, Repeated: true}
+	r.Request.Searches = searches
 	if newest.OwnershipDiffers {
 		r.Request.Warnings = []string{differenceWarning}
 	}
 	var batches []*batch
 	for _, q := range one.searches {
-		superseded := func(earlier search) bool { return earlier.Topic == q.Topic }
-		r.Request.Searches = append(slices.DeleteFunc(r.Request.Searches, superseded), q.search)
 		if !slices.Contains(r.Topics, q.Topic) {
 			r.Topics = append(r.Topics, q.Topic)
 		}
