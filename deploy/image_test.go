@@ -149,7 +149,7 @@ func TestSameUserAndPorts(t *testing.T) {
 }
 
 // maxBinaryBytes must be less than the size of a binary that keeps its unused methods, which add at least 9 MiB.
-const maxBinaryBytes = 80 << 20
+const maxBinaryBytes = 85 << 20
 
 // TestBuildCommand checks that the Dockerfile's build command produces a static binary within the size limit.
 func TestBuildCommand(t *testing.T) {
@@ -161,14 +161,21 @@ func TestBuildCommand(t *testing.T) {
 		}
 	}
 	out := filepath.Join(t.TempDir(), "gesta")
-	sh := exec.Command("sh", "-c", strings.Replace(command, "/out/gesta", out, 1))
+	edits := strings.NewReplacer("/out/gesta", out, `-ldflags "`, `-ldflags "-dumpdep `)
+	sh := exec.Command("sh", "-c", edits.Replace(command))
 	sh.Dir, sh.Env = "..", append(os.Environ(), "VERSION=v9.8.7", "TARGETOS=linux", "TARGETARCH="+runtime.GOARCH)
 	sh.Env = append(sh.Env, "GOFLAGS="+strings.ReplaceAll(os.Getenv("GOFLAGS"), "grpcnotrace", "")) // the command must set the tag
-	if text, err := sh.CombinedOutput(); err != nil || command == "" {
-		t.Fatalf("%q: %v\n%s", command, err, text)
+	text, err := sh.CombinedOutput()
+	if err != nil || !strings.Contains(string(text), " -> main.main") {
+		t.Fatalf("%q: want a binary and the linker's dependencies, got %v\n%.4000s", command, err, text)
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.Contains(line, "<ReflectMethod>") {
+			t.Fatalf("a lookup of methods by name disables the linker's removal of unused methods: %s", line)
+		}
 	}
 	if info, err := os.Stat(out); err == nil && info.Size() > maxBinaryBytes {
-		t.Errorf("the binary has %d MiB; look for ReflectMethod in the output of -ldflags=-dumpdep, which disables the linker's removal of unused methods", info.Size()>>20)
+		t.Errorf("the binary has %d bytes, want at most %d", info.Size(), maxBinaryBytes)
 	}
 	binary, err := elf.Open(out)
 	if err != nil {
