@@ -123,6 +123,7 @@ func (w *Worker) reschedule(ctx context.Context, q *eraseRequest) (e event.Erasu
 	} else if !due.Before(e.Due) {
 		return e, 0, nil
 	}
+	e.RowKeysIncomplete = w.lacksRowKeys(ctx, &e, q.keySearch) // it depends on the original cause
 	e.Cause = causeOf(&e)
 	e.Due = due
 	commit := event.NewErasure(newID(), &e)

@@ -214,12 +214,12 @@ func TestKeyUpdatesDuringRollback(t *testing.T) {
 }
 
 func TestRowRemovedByEarlierRelease(t *testing.T) {
-	for _, erased := range []bool{false, true} {
+	for _, kind := range []string{"deleted", "erased", "rescheduled"} {
 		x := newCapture(t)
 		x.define("")
 		x.updateKey("old", "ann")
 		earlier := event.Erasure{Topic: "t", Key: "ann", First: 1, End: 2, Requested: x.clock.Now()}
-		if erased {
+		if kind == "erased" {
 			earlier.Due = earlier.Requested
 		}
 		tombstone := event.NewErasureTombstone("t", "ann", newID(), event.Expect{}, x.clock.Now())
@@ -227,11 +227,27 @@ func TestRowRemovedByEarlierRelease(t *testing.T) {
 		x.round(time.Second)
 		x.upgrade()
 		x.commit(x.change("bob", "RowInserted"))
+		x.expectListedWarning()
+		if kind == "rescheduled" {
+			x.remove(eraseRequest{Topic: "t", Key: "ann", Reschedule: true})
+			x.expectListedWarning()
+		}
 		for range 2 {
 			x.expectReceipt(eraseRequest{Key: "ann", Cause: event.CauseNamed}, true)
 			x.expectReceipt(eraseRequest{Key: "bob", Cause: event.CauseNamed}, false)
 			x.round(time.Second)
 		}
+	}
+}
+
+// expectListedWarning checks that the only listed erasure may lack other keys.
+func (x *capture) expectListedWarning() {
+	x.t.Helper()
+	defer x.w.parent.workers.add(x.w)()
+	s := NewErasures(x.w.parent, ErasureOptions{})
+	all, err := s.handleList(x.t.Context(), listRequest{Topic: "t", Limit: defaultPage, Reported: true})
+	if err != nil || len(all) != 1 || !all[0].RowKeysIncomplete {
+		x.t.Errorf("got %+v, %v; want one erasure with incomplete keys", all, err)
 	}
 }
 

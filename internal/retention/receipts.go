@@ -174,6 +174,7 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 			return nil, err
 		}
 		tracer := w.newTracer()
+		search := &keySearch{}
 		for i := range some {
 			f := &some[i]
 			if f.End == 0 {
@@ -188,6 +189,7 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 			if q.Reported {
 				f.Erasure, _ = tracer.reported(ctx, &f.Erasure)
 			}
+			f.RowKeysIncomplete = w.lacksRowKeys(ctx, &f.Erasure, search)
 		}
 		all = append(all, some...)
 	}
