@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // A recovery or restore rewinds the sources, which then ingest some upstream changes a second time. These can include
@@ -36,10 +37,60 @@ func (s *Erasures) findReimports(ctx context.Context, info *TopicInfo, requests 
 	}
 	slices.Sort(earlier)
 	sources := s.o.Reimports(ctx, requests[0].Topic, slices.Compact(earlier))
+	if !requests[0].Repeats.IsZero() {
+		sources = append(sources, s.RewoundSources(requests[0].Topic, true)...)
+		slices.Sort(sources)
+		sources = slices.Compact(sources)
+	}
 	for i := range requests {
 		requests[i].reimport = sources
 	}
 	return nil
+}
+
+// RewoundSources returns the sources of a topic that a recovery or restore has paused. While a restore repeats requests,
+// it includes those that were already paused at the restored time, because they may have run later.
+func (s *Erasures) RewoundSources(topic string, restoring bool) (names []string) {
+	for _, r := range s.o.Lineage.externalSources(topic) {
+		if r.AutoPaused || restoring && r.Paused {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// PendingReimports returns the rewound sources of a topic that have not caught up. A resumed source is known to be
+// rewound if it is among earlier, or if one of the topic's erasures names it.
+func (s *Erasures) PendingReimports(ctx context.Context, topic string, earlier []string) ([]string, error) {
+	if len(s.o.Lineage.externalSources(topic)) == 0 {
+		return nil, nil
+	}
+	if _, err := s.o.Topic(ctx, topic); errs.CodeOf(err) == errs.NotFound { // a listing would need every shard
+		return s.o.Reimports(ctx, topic, earlier), nil
+	}
+	rewound := slices.Clone(earlier)
+	err := s.eachRecord(ctx, topic, nil, func(f *eraseResult) bool {
+		for _, source := range f.Reimport {
+			if !slices.Contains(rewound, source) {
+				rewound = append(rewound, source)
+			}
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.o.Reimports(ctx, topic, rewound), nil
+}
+
+// externalSources returns the sources that ingest a topic from another system.
+func (l *Lineage) externalSources(topic string) (all []resource.Resource) {
+	for _, r := range l.Sources() {
+		if spec, err := r.Source(); err == nil && spec.Events == nil && spec.MayIngest(topic) {
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 // reimportHolders returns a holder for each source that may import the stream again.

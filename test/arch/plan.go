@@ -501,7 +501,8 @@ var upwardTestImports = map[string][]string{
 
 	"internal/retention/ownership": {"internal/node", "client"}, // erases owners on real nodes
 
-	"internal/backup/restore": {"internal/node", "internal/retention", "internal/retention/ownership", "client"}, // starts nodes in the restored directories
+	// starts nodes in the restored directories
+	"internal/backup/restore": {"internal/node", "internal/retention", "internal/retention/ownership", "internal/source", "client"},
 
 	"internal/entity/handler/webhook": {"client/conformance"}, // runs the handler scripts over HTTP
 

@@ -27,6 +27,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -146,6 +147,7 @@ func (w *testEnv) tryStart(d disk, configure func(*node.Config)) (*server, error
 	s.node = testcluster.NewNode(w.t, c, node.WithFS(d.FS), node.WithClock(s.clock),
 		node.WithSecrets(func(name string) (string, error) { return secretValue(name), nil }),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return w.store, nil }),
+		node.WithSources(map[string]source.Factory{"postgres": newUnreachable}),
 		node.WithOwnership(func(o *ownership.Options) { o.Erasures = refusingEraser{o.Erasures, w} }),
 		node.WithShards(func(o *shard.Options) {
 			o.IndexFS, o.Limits.SegmentBytes, o.Limits.EntryBytes = d.index, segmentBytes, 4<<10

@@ -43,7 +43,7 @@ func (c *EraseCmd) eraseOwner(a *command.App) error {
 		return err
 	}
 	sum := totalsOf(&e)
-	if sum.Events+sum.Streams == 0 && e.State != "requested" {
+	if sum.Events+sum.Streams == 0 && e.State != "requested" && !e.MustRepeat {
 		a.Note("no retained event names this owner; check the ID")
 	} else if !c.Yes {
 		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm",
@@ -51,6 +51,9 @@ func (c *EraseCmd) eraseOwner(a *command.App) error {
 	}
 	if c.Yes && e.State != "erased" {
 		a.Note(`run "gesta erasures --owner %s" to track progress`, usertext.ShellWord(c.Owner[0]))
+	}
+	if e.State == "removed" { // a source that must catch up is not a failure of this request
+		return nil
 	}
 	return checkCompletable(&e)
 }

@@ -65,7 +65,7 @@ func (s *Service) newSurvey(ctx context.Context, owner string, restored bool) *s
 }
 
 // recordCoverage stores what the searches could not read, and the copies that outlast the erasures. It also sets
-// the deadlines of deletions, so that each topic's records are listed only once.
+// the deadlines of deletions, so that both tasks share one listing of each topic's records.
 func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 	v := s.newSurvey(ctx, r.Owner, r.Request.Repeated)
 	for i := range r.Request.Searches {
@@ -116,7 +116,7 @@ func limitHolders(all []retention.Holder, room int) []retention.Holder {
 	return all
 }
 
-// cover sets q.Coverage. It reports whether the topic has a tombstone that may concern the owner.
+// cover sets q.Coverage, and updates q.Reimport. It reports whether the topic has a tombstone that may concern the owner.
 func (v *survey) cover(ctx context.Context, q *search, deletions retention.Deletions) (erased bool, _ error) {
 	topic, exists, err := v.Router.Topic(ctx, []byte(q.Topic))
 	if err != nil {
@@ -124,18 +124,21 @@ func (v *survey) cover(ctx context.Context, q *search, deletions retention.Delet
 	}
 	c := &coverage{Missing: !exists, TypeConflict: fmt.Sprintf("%.300s", v.TypeConflict(q.OwnedTopic))}
 	q.Coverage = c
+	paused := v.Erasures.RewoundSources(q.Topic, v.restored)
 	if q.isLookup() {
 		err = v.findByKey(ctx, v.owner, q, func(target) error {
 			erased = true
 			return nil
 		})
-		if erased { // the key's tombstone covers all of its earlier events
+		if erased { // the key's tombstone covers all of its earlier events, and its receipt names the paused sources
+			q.Reimport = slices.DeleteFunc(q.Reimport, func(name string) bool { return slices.Contains(paused, name) })
 			return true, nil
 		}
 	} else if exists {
 		erased = deletions.Recorded
 		err = v.coverRemovals(ctx, q.Topic, deletions, c)
 	}
+	q.addReimports(paused)
 	dropped := false
 	for _, shard := range v.Meta.Shards() {
 		losses := v.shards[shard.Number]

@@ -89,6 +89,7 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	if err != nil || !r.Request.Finished || p.MustRepeat {
 		p.State = retention.StateRequested
 	}
+	p.MustRepeat = p.MustRepeat || err == nil && r.Request.awaitsSource()
 	return p.message()
 }
 
@@ -269,4 +270,5 @@ func (p *report) describeSearch(totals *gestav1.OwnerErasureTopic, q *search) {
 		totals.Position = reached.String()
 	}
 	p.addGaps(q)
+	p.addReimports(q)
 }

@@ -108,6 +108,8 @@ type search struct {
 	Deletions []retention.Part `json:"deletions,omitempty"`
 	// Oldest is part of that result. Release 0.5 drops it, which makes it unknown.
 	Oldest retention.Oldest `json:"oldest,omitzero"`
+	// Reimport has the sources that may ingest the owner's events again. Release 0.5 drops it.
+	Reimport []string `json:"reimport,omitempty"`
 	// Attribution is set when the search starts, and Coverage when it ends. Release 0.5 drops both.
 	Attribution *attribution `json:"attribution,omitempty"`
 	Coverage    *coverage    `json:"coverage,omitempty"`

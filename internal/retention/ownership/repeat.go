@@ -181,6 +181,7 @@ func (s *Service) storeRepetition(ctx context.Context, one *repetition) error {
 		searches = append(slices.DeleteFunc(searches, superseded), q.search)
 	}
 	r.retainDeletions(searches)
+	s.recordReimports(r, searches)
 	r.Request = request{Time: newest.Requested, Ended: newest.Ended, Subject: newest.Subject, Now: true, Repeated: true}
 	r.Request.Searches = searches
 	if newest.OwnershipDiffers {

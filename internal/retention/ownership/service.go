@@ -45,6 +45,8 @@ type Eraser interface {
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
 	RescheduleCopies(ctx context.Context, topic string, keys []string) []retention.Holder
+	RewoundSources(topic string, restoring bool) []string
+	PendingReimports(ctx context.Context, topic string, earlier []string) ([]string, error)
 	CheckTopic(ctx context.Context, topic string) error
 }
 
@@ -200,6 +202,7 @@ func (s *Service) submit(ctx context.Context, q *gestav1.EraseOwnerRequest, sear
 	}
 	now := q.GetNow() || (r.Request.Now && !r.Request.Finished) // a promised deadline is never postponed
 	r.retainDeletions(searches)
+	s.recordReimports(r, searches)
 	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches}
 	if now {
 		r.Request.Unscheduled = r.Stored

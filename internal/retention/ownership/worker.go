@@ -143,6 +143,9 @@ func (s *Service) nextBatch(ctx context.Context, r *record) (*batch, error) {
 	}
 	q := &r.Request
 	for q.Next < len(q.Searches) {
+		if err := s.checkReimports(ctx, &q.Searches[q.Next]); err != nil {
+			return nil, err
+		}
 		b, err := s.collect(ctx, r.Owner, &q.Searches[q.Next])
 		paused := errors.Is(err, errPaused)
 		if err != nil && !paused {
