@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -194,6 +195,9 @@ func (r *Reader) open() *Error {
 	r.token = r.client.tokens.ensure(r.ctx)
 	var ctx context.Context
 	ctx, r.cancel = context.WithCancel(withTraceMetadata(r.ctx))
+	if r.opts.Follow {
+		ctx = metadata.AppendToOutgoingContext(ctx, eventwire.Failover, "true")
+	}
 	r.startTimer()
 	stream, err := n.conn.NewStream(ctx, &readDesc, gestav1.Log_Read_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {

@@ -94,6 +94,7 @@
 //     scripts use kind, which replaces "account".
 //   - "isolation": the waiting commands of one entity do not delay another's. It implies "transport".
 //   - "cancel": the operation cancel, which cancels the execute with the given id. That call prints any error.
+//   - "failover": a read that follows sends the header gesta-failover, and resumes on another node.
 //
 // # Client scripts
 //

@@ -258,6 +258,25 @@ func (t *healthTracker) shardsWith(member meta.Member) (numbers []uint32) {
 	return numbers
 }
 
+// othersMayServe reports whether another node may be in contact with a shard's leader: either it says so, or the
+// replicas whose state is unknown could have elected one.
+func (t *healthTracker) othersMayServe(number uint32) bool {
+	self := t.roster.displayName(t.roster.self)
+	hasOtherLeader := func(s ShardHealth) bool { return s.Shard == number && s.Leader != "" && s.Leader != self }
+	others := t.roster.OtherReplicas(number)
+	unknown := 0
+	for _, n := range t.Nodes() {
+		switch id := n.Member.Replica; {
+		case !slices.Contains(others, id) || t.o.Transport.PeerStopped(id):
+		case !t.inContact(id):
+			unknown++
+		case slices.ContainsFunc(n.Health.Shards, hasOtherLeader):
+			return true
+		}
+	}
+	return 2*unknown > len(others)+1
+}
+
 // recordLeaderContact records when this node was last in contact with the meta group's leader.
 func (t *healthTracker) recordLeaderContact(at time.Time) { t.leaderSeenAt.Store(&at) }
 

@@ -88,6 +88,7 @@ func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 	o.TopicUsed, o.MarkTopicsUsed = rm.roster.meta.Used, rm.topics.markUsed
 	o.NodeName = rm.roster.displayName
 	o.Scheduler = rm.scheduler
+	o.OthersMayServe = func() bool { return rm.replicas.health.othersMayServe(number) }
 	o.OnSnapshotOffer = func(m shard.Manifest) { rm.onSnapshotOffer(number, m) }
 	return o
 }

@@ -286,6 +286,8 @@ type ReadSpec struct {
 	Backwards bool
 	// Follow waits for new events at the end. It cannot be combined with Backwards.
 	Follow bool
+	// Failover ends a following read with errs.NoLeader if its replica is cut off, and another one may be current.
+	Failover bool
 	// ReportEnd returns a Live batch even if the read ends there, so that the caller learns the final position. In a
 	// backward read, it requests Batch.Start instead, and an empty batch if the read has no other.
 	ReportEnd bool

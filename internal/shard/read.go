@@ -55,6 +55,9 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	}
 	defer s.release()
 	r := &reader{s: &s.store, spec: spec, remaining: spec.Limit}
+	if spec.Failover {
+		r.checkContact = s.checkContact
+	}
 	r.expandTypes()
 	r.end, _, _ = s.tail.end()
 	if err := r.seek(); err != nil {
@@ -68,8 +71,11 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 const defaultReadTimeout = 5 * time.Second
 
 // readBarrier waits until every acknowledged write is readable. A read that follows the log waits for a leader until
-// ctx is done; any other read gives up after the read timeout.
+// ctx is done or it fails over; any other read gives up after the read timeout.
 func (s *Shard) readBarrier(ctx context.Context, spec *event.ReadSpec) error {
+	if spec.Failover {
+		return s.awaitContact(ctx)
+	}
 	if spec.Follow {
 		return s.Barrier(ctx)
 	}
@@ -139,6 +145,8 @@ type reader struct {
 	arena         []byte         // holds copies of the batch's events that were read from disk
 	// cancelled is the Done channel of the current call of Next, if the read evaluates expressions.
 	cancelled <-chan struct{}
+	// checkContact is nil unless the read can fail over.
+	checkContact func(ctx context.Context, grown <-chan struct{}) error
 }
 
 // Next returns the next batch of events, or io.EOF at the end of the read. A read that follows the log blocks until

@@ -21,6 +21,13 @@ func (r *reader) wait(ctx context.Context) error {
 		if closed {
 			return errs.New(errs.NoLeader, "the replica of shard %d on this node stopped; resume from the last position on another node, or retry later", r.s.o.Number)
 		}
+		if r.checkContact != nil && r.fired {
+			if err := r.checkContact(ctx, grown); err != nil {
+				return err
+			}
+			r.resetProgressTimer()
+			continue
+		}
 		if r.spec.Scope != event.ScopeAll {
 			if again, err := r.watch(ctx); err != nil || !again {
 				return err

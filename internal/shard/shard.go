@@ -46,6 +46,8 @@ type Options struct {
 	Clock         clock.Clock
 	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
 	ReadTimeout time.Duration
+	// OthersMayServe reports whether another node may be in contact with a leader of the shard. It may be nil.
+	OthersMayServe func() bool
 	// Scheduler coordinates the ticks and writes of all shards on a node. It may be nil if there is only one.
 	Scheduler *replica.WriteScheduler
 	// Send sends messages to peers. It must not block, and may be nil for a single replica.
@@ -89,6 +91,7 @@ type Shard struct {
 	mail      mailbox
 	pump      *replica.Pump // writes entries to disk in its own goroutine
 	maint     *maintainer
+	contacts  contactChecks
 
 	stop  chan struct{}  // closed by Close to stop the main loop
 	group sync.WaitGroup // all goroutines of the shard

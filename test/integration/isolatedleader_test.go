@@ -32,21 +32,27 @@ func (c isolatableConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+// makeIsolatable returns the switches that cut each node off from its peers.
+func makeIsolatable(c *testcluster.Cluster) map[string]*atomic.Bool {
+	isolated := map[string]*atomic.Bool{"n1": {}, "n2": {}, "n3": {}}
+	for _, n := range c.Nodes() {
+		clientAddr := n.Config.GRPC
+		n.WrapConn = func(conn net.Conn) net.Conn {
+			if conn.LocalAddr().String() == clientAddr {
+				return conn
+			}
+			return isolatableConn{conn, isolated[n.Name]}
+		}
+	}
+	return isolated
+}
+
 // A leader that still answers its clients, but cannot reach its peers, is not mistaken for a node with a slow handler.
 func TestCommandsLeaveAnIsolatedLeader(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
 	testcluster.Run(t, func(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
-		isolated := map[string]*atomic.Bool{"n1": {}, "n2": {}, "n3": {}}
-		for _, n := range c.Nodes() {
-			clientAddr := n.Config.GRPC
-			n.WrapConn = func(conn net.Conn) net.Conn {
-				if conn.LocalAddr().String() == clientAddr {
-					return conn
-				}
-				return isolatableConn{conn, isolated[n.Name]}
-			}
-		}
+		isolated := makeIsolatable(c.Cluster)
 		c.Start()
 		for _, n := range c.Nodes() {
 			handler(t, n)

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -52,6 +55,7 @@ func (srv *Server) serveRead(ctx context.Context, caller gateway.Caller, q *gest
 		span.SetString("gesta.topic", string(spec.Topic))
 	}
 	if spec.Follow {
+		spec.Failover = !spec.Stale && slices.Contains(metadata.ValueFromIncomingContext(ctx, eventwire.Failover), "true")
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()

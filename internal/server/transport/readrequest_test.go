@@ -56,3 +56,10 @@ func TestReadRequestForOlderVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestReadRequestLosesFailoverFirst(t *testing.T) {
+	q, _ := readRequest(1, &event.ReadSpec{Failover: true, Commits: true})
+	if !clearOptionalFields(q) || q.Failover || !q.Commits {
+		t.Errorf("got %v, want a request that release 0.5 serves with its commits", q)
+	}
+}

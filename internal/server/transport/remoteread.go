@@ -28,7 +28,7 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 		return nil, err
 	}
 	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
-	if errs.CodeOf(err) == errs.Unsupported && clearOptionalFields(q) {
+	for errs.CodeOf(err) == errs.Unsupported && clearOptionalFields(q) {
 		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	}
 	if len(spec.Query) > 0 {
@@ -43,8 +43,12 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 }
 
 // clearOptionalFields clears the fields that an older version rejects and that a read can do without. It reports
-// whether any was set.
+// whether any was set. The newest field is cleared alone, because a node that rejects it may support the others.
 func clearOptionalFields(q *peerv1.ReadRequest) bool {
+	if q.Failover {
+		q.Failover = false
+		return true
+	}
 	set := q.Commits || q.Removals || len(q.NeededTopics) > 0 || q.AcceptedExpiry > 0
 	q.Commits, q.Removals, q.NeededTopics, q.UnneededTopics, q.AcceptedExpiry = false, false, nil, nil, 0
 	return set
@@ -55,7 +59,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 	q := &peerv1.ReadRequest{
 		Shard: shard, Scope: peerv1.ReadScope(spec.Scope), Topic: spec.Topic, Key: spec.Key, From: spec.From.String(), Backwards: spec.Backwards,
 		Follow: spec.Follow, Limit: spec.Limit, Stale: spec.Stale, TellEnd: spec.ReportEnd, Types: spec.Types, KeyPrefix: spec.KeyPrefix, Tags: spec.Tags,
-		Latest: spec.Latest != nil, Commits: spec.Commits, Removals: spec.Removals,
+		Latest: spec.Latest != nil, Commits: spec.Commits, Removals: spec.Removals, Failover: spec.Failover,
 		NeededTopics: spec.Requirements.Topics, UnneededTopics: spec.Requirements.Except, AcceptedExpiry: spec.Requirements.AcceptedExpiry,
 	}
 	for _, item := range spec.Query {
@@ -80,6 +84,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), ReportEnd: q.GetTellEnd(),
 		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(), Removals: q.GetRemovals(),
+		Failover:     q.GetFailover(),
 		Requirements: event.ReadRequirements{Topics: q.GetNeededTopics(), Except: q.GetUnneededTopics(), AcceptedExpiry: q.GetAcceptedExpiry()},
 	}
 	for _, item := range q.GetQuery() {

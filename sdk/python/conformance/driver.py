@@ -111,7 +111,7 @@ def run_sync(clients: dict[str, tuple[Client, threading.Event]], call: Call) -> 
         result = {}
         match call["op"]:
             case "connect":
-                result = {"features": ["routing", "transport", "isolation"]}
+                result = {"features": ["routing", "transport", "isolation", "failover"]}
             case "release":
                 gate.set()
             case "read":
@@ -138,7 +138,7 @@ async def run_async(clients: dict[str, tuple[AsyncClient, asyncio.Event]], call:
         result, count = {}, 0
         match call["op"]:
             case "connect":
-                result = {"features": ["routing", "transport", "isolation", "cancel"]}
+                result = {"features": ["routing", "transport", "isolation", "failover", "cancel"]}
             case "cancel":
                 tasks[call["call"]].cancel()
             case "release":

@@ -105,7 +105,7 @@ async function execute({ db }: Session, call: Call) {
 async function run(call: Call): Promise<unknown> {
   if (call.op === "connect") {
     sessions.set(call.client, connect(call));
-    return { features: ["routing", "transport", "isolation", "cancel"] };
+    return { features: ["routing", "transport", "isolation", "failover", "cancel"] };
   }
   const session = sessions.get(call.client);
   if (!session) throw new Error(`unknown client ${call.client}`);

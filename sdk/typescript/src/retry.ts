@@ -11,6 +11,9 @@ import type { Stream } from "./stream.js";
 import { backoff, deadlineMargin, sleep, within } from "./time.js";
 import { weightOf } from "./windows.js";
 
+/** Allows an isolated node to end a stream, which then resumes on another node. */
+const FAILOVER_HEADER = "gesta-failover";
+
 export const MAX_RETRY_DELAY_MS = 500;
 /** The time that a server needs to end a waiting command with its cause rather than with an unknown outcome. */
 const MIN_SLOW_ATTEMPT_MS = 1000;
@@ -233,7 +236,7 @@ export class Reconnector {
     await this.#node.connect(Infinity, this.#signal, cancel);
     this.#token = cluster.tokens.current;
     this.#openedAt = performance.now();
-    const stream = this.#node.stream(method, first, cluster.headers(), cancel);
+    const stream = this.#node.stream(method, first, { ...cluster.headers(), [FAILOVER_HEADER]: "true" }, cancel);
     cluster.discover(this.#node); // an idle stream also needs other nodes to fail over to
     return stream;
   }

@@ -69,7 +69,7 @@ func (d *driver) execute(c *call) (object, error) {
 		if err == nil {
 			d.sessions.Store(c.Client, s)
 		}
-		return object{"features": []string{"routing", "transport", "isolation", "cancel"}}, err
+		return object{"features": []string{"routing", "transport", "isolation", "failover", "cancel"}}, err
 	}
 	s, ok := d.sessions.Load(c.Client)
 	if !ok || operations[c.Op] == nil {

@@ -1779,7 +1779,9 @@ type ReadRequest struct {
 	// Include the tombstones that erase a stream's history, regardless of types and tags.
 	Removals bool `protobuf:"varint,21,opt,name=removals,proto3" json:"removals,omitempty"`
 	// Alternatives of which an event must match one.
-	Query         []*QueryItem `protobuf:"bytes,22,rep,name=query,proto3" json:"query,omitempty"`
+	Query []*QueryItem `protobuf:"bytes,22,rep,name=query,proto3" json:"query,omitempty"`
+	// End a following read if the replica is cut off from its leader.
+	Failover      bool `protobuf:"varint,23,opt,name=failover,proto3" json:"failover,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1966,6 +1968,13 @@ func (x *ReadRequest) GetQuery() []*QueryItem {
 		return x.Query
 	}
 	return nil
+}
+
+func (x *ReadRequest) GetFailover() bool {
+	if x != nil {
+		return x.Failover
+	}
+	return false
 }
 
 // QueryItem matches an event that has one of its types, if there are any, and all of its tags.
@@ -3178,7 +3187,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2#.gesta.peer.v1.Failure.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf8\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x05\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12.\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x18.gesta.peer.v1.ReadScopeR\x05scope\x12\x14\n" +
@@ -3203,7 +3212,8 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x0funneeded_topics\x18\x13 \x03(\tR\x0eunneededTopics\x12'\n" +
 	"\x0faccepted_expiry\x18\x14 \x01(\x04R\x0eacceptedExpiry\x12\x1a\n" +
 	"\bremovals\x18\x15 \x01(\bR\bremovals\x12.\n" +
-	"\x05query\x18\x16 \x03(\v2\x18.gesta.peer.v1.QueryItemR\x05query\"5\n" +
+	"\x05query\x18\x16 \x03(\v2\x18.gesta.peer.v1.QueryItemR\x05query\x12\x1a\n" +
+	"\bfailover\x18\x17 \x01(\bR\bfailover\"5\n" +
 	"\tQueryItem\x12\x14\n" +
 	"\x05types\x18\x01 \x03(\fR\x05types\x12\x12\n" +
 	"\x04tags\x18\x02 \x03(\fR\x04tags\"\xa0\x02\n" +

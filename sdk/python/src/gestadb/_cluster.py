@@ -19,6 +19,7 @@ from gestadb._pb import cluster_pb2, node_pb2
 
 DEFAULT_ADDR = "127.0.0.1:7070"
 CLUSTER_HEADER = "gesta-cluster"
+FAILOVER_HEADER = ("gesta-failover", "true")  # an isolated node may end the stream, which resumes on another one
 CLUSTER_SWITCH_TIMEOUT = 3.0  # how long a client looks for its own cluster; longer than an election or a restart
 DISCOVERY_INTERVAL = 2.0
 DISCOVERY_RETRY_INTERVAL = 0.1

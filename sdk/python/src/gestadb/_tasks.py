@@ -14,7 +14,7 @@ from gestadb._batching import CallStream, Reply, stream_for
 from gestadb._bridge import BridgedChannel
 from gestadb._channels import instrumented, open_channel, uses_gevent
 from gestadb._client import POLL_INTERVAL
-from gestadb._cluster import NODE_STATUS, Attempt, Cluster, Connection, Discovery, Options
+from gestadb._cluster import FAILOVER_HEADER, NODE_STATUS, Attempt, Cluster, Connection, Discovery, Options
 from gestadb._entity_queues import EntityQueues
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
 from gestadb._polling import Poller
@@ -314,7 +314,7 @@ async def _stream(
     poller.add(poll)
     try:
         if isinstance(request, bytes):
-            call = connection.channel.unary_stream(method)(request, metadata=attempt.metadata)
+            call = connection.channel.unary_stream(method)(request, metadata=(*attempt.metadata, FAILOVER_HEADER))
         else:
             call = connection.channel.stream_stream(method)(metadata=attempt.metadata)
             writer = loop.create_task(_write(call, request))

@@ -12,7 +12,7 @@ import grpc
 from gestadb._batching import CallStream, Reply, stream_for
 from gestadb._channels import instrumented, open_channel, responses, uses_gevent
 from gestadb._client import POLL_INTERVAL
-from gestadb._cluster import Attempt, Cluster, Discovery, Options
+from gestadb._cluster import FAILOVER_HEADER, Attempt, Cluster, Discovery, Options
 from gestadb._entity_queues import EntityQueues
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
 from gestadb._retry import Call
@@ -202,7 +202,7 @@ class Threads:
 
         try:
             stub = channel.unary_stream(method) if isinstance(request, bytes) else channel.stream_stream(method)
-            for frame in responses(lambda: stub(request, metadata=attempt.metadata), started):
+            for frame in responses(lambda: stub(request, metadata=(*attempt.metadata, FAILOVER_HEADER)), started):
                 yield frame
                 self.cluster.check_process()
         except (grpc.RpcError, ValueError) as e:

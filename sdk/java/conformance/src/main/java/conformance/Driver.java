@@ -104,7 +104,7 @@ public final class Driver {
     private Object result(JsonNode call) {
         String key = text(call, "key");
         return switch (text(call, "op")) {
-            case "connect" -> Map.of("features", List.of("routing", "transport", "isolation", "cancel"));
+            case "connect" -> Map.of("features", List.of("routing", "transport", "isolation", "failover", "cancel"));
             case "append" -> append(call, List.of(call));
             case "commit" -> append(call, call.path("streams").values());
             case "head" -> gesta.head(text(call, "topic"), key);

@@ -61,7 +61,9 @@ public final class Exchange<R extends Message> implements AutoCloseable {
             }
             token = currentToken;
             rpc = new Rpc<>(dialer.dial(), method, CallOptions.DEFAULT, observer);
-            rpc.start(cluster.headers(token, traceparent), 1);
+            var headers = cluster.headers(token, traceparent);
+            headers.put(Headers.FAILOVER, "true"); // An isolated node may end the stream, which resumes on another one.
+            rpc.start(headers, 1);
             rpc.send(first);
             if (method.descriptor().getType().clientSendsOneMessage()) {
                 rpc.halfClose();

@@ -8,6 +8,7 @@ final class Headers {
     static final Metadata.Key<String> CALLS = key("gesta-calls");
     static final Metadata.Key<String> CLUSTER = key("gesta-cluster");
     static final Metadata.Key<String> DATE = key("date");
+    static final Metadata.Key<String> FAILOVER = key("gesta-failover");
     static final Metadata.Key<String> SERVER = key("server");
     static final Metadata.Key<String> STREAM = key("gesta-stream");
     static final Metadata.Key<String> TRACEPARENT = key("traceparent");
