@@ -108,7 +108,7 @@ func TestOwnerStaysRemovedWhileASourceMayImportAnEarlierErasure(t *testing.T) {
 }
 
 // A source may continue an erased stream with events that name no owner, so only an erasure of its key completes it.
-func TestOwnersReceiptSaysWhatToRepeat(t *testing.T) {
+func TestOwnerReceiptListsRemainingErasures(t *testing.T) {
 	testkit.Slow(t, "restores a node")
 	testcluster.Run(t, func(t *testing.T) {
 		older := orderOf("17")
