@@ -62,7 +62,7 @@ func (s *Erasures) RewoundSources(topic string, restoring bool) (names []string)
 // PendingReimports returns the rewound sources of a topic that have not caught up. A resumed source is known to be
 // rewound if it is among earlier, or if one of the topic's erasures names it.
 func (s *Erasures) PendingReimports(ctx context.Context, topic string, earlier []string) ([]string, error) {
-	if len(s.o.Lineage.externalSources(topic)) == 0 {
+	if !s.HasExternalSource(topic) {
 		return nil, nil
 	}
 	if _, err := s.o.Topic(ctx, topic); errs.CodeOf(err) == errs.NotFound { // a listing would need every shard
@@ -81,6 +81,11 @@ func (s *Erasures) PendingReimports(ctx context.Context, topic string, earlier [
 		return nil, err
 	}
 	return s.o.Reimports(ctx, topic, rewound), nil
+}
+
+// HasExternalSource reports whether a source may ingest a topic from another system.
+func (s *Erasures) HasExternalSource(topic string) bool {
+	return len(s.o.Lineage.externalSources(topic)) > 0
 }
 
 // externalSources returns the sources that ingest a topic from another system.

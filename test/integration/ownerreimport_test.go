@@ -136,3 +136,19 @@ func TestErasingTheKeyAgainCompletesALookup(t *testing.T) {
 		x.expectOwner("erased")
 	})
 }
+
+func TestReceiptNamesARewoundTopicThatLeftTheOwnership(t *testing.T) {
+	testkit.Slow(t, "restores a node")
+	testcluster.Run(t, func(t *testing.T) {
+		x := newRewoundShop(t, "data.by")
+		x.eraseOwner("removed")
+		x.apply("{kind: ownership, name: customer, topics: [{topic: customers, owners: [key]}]}")
+		x.eraseOwner("erased")
+		const holder = "topic orders was not part of the ownership"
+		x.expectText(fmt.Sprint(x.expectOwner("erased").Holders), holder)
+		for _, failure := range []error{errUnreachableShop, nil} {
+			x.resumeSource(failure)
+			x.expectText(fmt.Sprint(x.expectOwner("erased").Holders), holder)
+		}
+	})
+}

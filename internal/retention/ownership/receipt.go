@@ -155,7 +155,7 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 			return err
 		}
 	}
-	return nil
+	return s.addFormerTopics(ctx, p, r)
 }
 
 // loadResults returns the newest result of each erased target, by topic. A result is zero if it was not stored.

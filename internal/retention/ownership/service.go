@@ -45,6 +45,7 @@ type Eraser interface {
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
 	RescheduleCopies(ctx context.Context, topic string, keys []string) []retention.Holder
+	HasExternalSource(topic string) bool
 	RewoundSources(topic string, restoring bool) []string
 	PendingReimports(ctx context.Context, topic string, earlier []string) ([]string, error)
 	CheckTopic(ctx context.Context, topic string) error
