@@ -259,7 +259,8 @@ func (t *healthTracker) shardsWith(member meta.Member) (numbers []uint32) {
 }
 
 // othersMayServe reports whether another node may be in contact with a shard's leader: either it says so, or the
-// replicas whose state is unknown could have elected one.
+// replicas whose state is unknown could have elected one. The latter is a guess, so it is not made while another shard
+// has a reachable leader. A read of several partitions would lose that shard's events if no node could resume it.
 func (t *healthTracker) othersMayServe(number uint32) bool {
 	self := t.roster.displayName(t.roster.self)
 	hasOtherLeader := func(s ShardHealth) bool { return s.Shard == number && s.Leader != "" && s.Leader != self }
@@ -274,7 +275,17 @@ func (t *healthTracker) othersMayServe(number uint32) bool {
 			return true
 		}
 	}
-	return 2*unknown > len(others)+1
+	return 2*unknown > len(others)+1 && !t.reachesOtherLeader(number)
+}
+
+// reachesOtherLeader reports whether this node, or one in contact with it, leads any shard but the given one.
+func (t *healthTracker) reachesOtherLeader(number uint32) bool {
+	leads := func(s ShardHealth) bool {
+		return s.Shard != number && s.Shard != metaGroup && s.Role == replica.Leader.String()
+	}
+	return slices.ContainsFunc(t.Nodes(), func(n Node) bool {
+		return t.inContact(n.Member.Replica) && slices.ContainsFunc(n.Health.Shards, leads)
+	})
 }
 
 // recordLeaderContact records when this node was last in contact with the meta group's leader.

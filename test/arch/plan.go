@@ -453,7 +453,7 @@ var connectors = []string{"internal/subscription/sink", "internal/mirror/postgre
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/server/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole", "test/testcluster"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/cli/candidate", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/system/typedshop", "test/apps/...", "bench/cosbench", "bench/conditionbench", "bench/floor"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/cli/candidate", "internal/cli/eventcmd", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/system/typedshop", "test/apps/...", "bench/cosbench", "bench/conditionbench", "bench/floor"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},

@@ -2,12 +2,17 @@ package integration
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli"
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -82,6 +87,13 @@ func TestLiveReadsLeaveAnIsolatedNode(t *testing.T) {
 				c := testcluster.New(t, "n1", "n2", "n3")
 				isolated := makeIsolatable(c)
 				c.Start()
+				if _, err := c.Host("n1").AddShard(t.Context(), 3); err != nil {
+					t.Fatal(err)
+				}
+				c.Leader(2)
+				if _, err := c.Client().CreateTopic(t.Context(), "news", client.OnShards(1)); err != nil {
+					t.Fatal(err)
+				}
 				names := leaderFirst(c)
 				node, other := names[i], names[2]
 				appendNews(t, c.Client(other))
@@ -127,5 +139,75 @@ func TestLiveReadStaysIfNoNodeHasALeader(t *testing.T) {
 		appendNews(t, c.Client("n1"))
 		<-time.After(5 * time.Second)
 		r.expect(t, "after the outage", 2, 1)
+	})
+}
+
+func TestLiveReadStaysWhileAnotherPartitionHasALeader(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := testcluster.New(t, "n1", "n2", "n3")
+		isolated := makeIsolatable(c)
+		c.Start()
+		if _, err := c.Host("n1").AddShard(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		node := c.Node(c.Leader(2))
+		db := node.PinnedClient()
+		if _, err := db.CreateTopic(t.Context(), "news", client.OnShards(1, 2)); err != nil {
+			t.Fatal(err)
+		}
+		post := client.Append{Topic: "news", Events: []client.Event{{Type: "Posted"}}}
+		var posted int64
+		appendPost := func() (shard uint32) {
+			result, err := db.Append(t.Context(), post)
+			if err != nil {
+				t.Fatal(err)
+			}
+			posted++
+			at, err := position.Parse(result.Position)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return at.Shard
+		}
+		post.Key = "first"
+		for appendPost() != 2 {
+			post.Key = fmt.Sprint(posted)
+		}
+		r := startLiveReader(t, db, client.TopicScope("news"), false)
+		c.Settle()
+
+		isolated[node.Name].Store(true)
+		<-time.After(20 * time.Second)
+		appendPost()
+		<-time.After(time.Second)
+		r.expect(t, "without the first partition", posted, 1)
+	})
+}
+
+func TestFollowingCommandWithTimeoutOutlastsAnIsolation(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := testcluster.New(t, "n1", "n2", "n3")
+		isolated := makeIsolatable(c)
+		c.Start()
+		appendNews(t, c.Client())
+		exited := make(chan int, 1)
+		go func() {
+			args := []string{"read", "news", "--follow", "--limit", "2", "--timeout", "2s", "--addr", c.Node("n1").Addr()}
+			env := command.Env{Out: io.Discard, Err: t.Output(), Width: 80, Dial: testkit.Dialer(t)}
+			exited <- cli.Run(t.Context(), args, cli.Environment{Env: env})
+		}()
+		c.Settle()
+		for _, isIsolated := range []bool{true, false} {
+			for _, node := range isolated {
+				node.Store(isIsolated)
+			}
+			<-time.After(30 * time.Second)
+		}
+		appendNews(t, c.Client())
+		if code := <-exited; code != 0 {
+			t.Errorf("the command exited with %d", code)
+		}
 	})
 }

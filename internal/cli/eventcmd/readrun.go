@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc/metadata"
+
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -197,6 +200,8 @@ func (r *readRun) follow(o client.ReadOptions) error {
 	wait := &outageTimer{timeout: r.cmd.Timeout, cancel: cancel}
 	if r.TimeoutGiven {
 		r.OnUnreachable, o.OnLive = wait.begin, wait.end
+		// A failover could start the timer, which must not run while the node is reachable.
+		ctx = metadata.AppendToOutgoingContext(ctx, eventwire.Failover, "false")
 	}
 	events := r.server.Read(ctx, r.scope, o)
 	defer events.Close()

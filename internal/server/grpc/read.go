@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -55,7 +54,8 @@ func (srv *Server) serveRead(ctx context.Context, caller gateway.Caller, q *gest
 		span.SetString("gesta.topic", string(spec.Topic))
 	}
 	if spec.Follow {
-		spec.Failover = !spec.Stale && slices.Contains(metadata.ValueFromIncomingContext(ctx, eventwire.Failover), "true")
+		values := metadata.ValueFromIncomingContext(ctx, eventwire.Failover)
+		spec.Failover = !spec.Stale && len(values) > 0 && values[0] == "true"
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
