@@ -11,9 +11,9 @@ var conditionsLayout = sectionLayout{Conditions, "Append conditions",
 		"default settings and four gRPC connections. Both systems sync to disk before they acknowledge an append.", []row{
 		{key: "recent", workload: "appends with a recent `after`", unit: "events/s", baseline: "plain", baselineName: "unconditional appends", target: target{lower: 0.85}},
 		{key: "recent", workload: "… compared with UmaDB", unit: "events/s", baseline: "recent umadb", baselineName: "UmaDB", target: target{lower: 1}},
-		{key: "plain", workload: "unconditional appends", unit: "events/s", baseline: "plain umadb", baselineName: "UmaDB"},
+		{key: "plain", workload: "unconditional appends with tags", unit: "events/s", baseline: "plain umadb", baselineName: "UmaDB"},
 		{key: "unique", workload: "appends with a uniqueness check", unit: "events/s", baseline: "recent", baselineName: "appends with a recent `after`", target: target{lower: 0.5}},
 		{key: "read", workload: "reading 10 events by tag: p99", unit: "ms", target: target{upper: 1}},
 		{key: "read", workload: "… compared with a tenth of the log", unit: "ms", baseline: "read small", baselineName: "a tenth of the log", target: target{upper: 2}},
-		{key: "appends", workload: "appends without tags or conditions, 64 callers", unit: "events/s", baseline: "appends before", baselineName: LastRelease, target: target{lower: 0.95}},
+		{key: "appends", workload: "appends without tags or conditions, 64 callers", unit: "events/s", baseline: "appends before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
 	}}

@@ -14,8 +14,8 @@ func floorRows() (rows []row) {
 	for _, w := range []struct {
 		key, title string
 		ofFloor    float64 // the target
-		// withPostgres is set if no other section compares the workload with PostgreSQL.
-		withPostgres bool
+		// onlyHere is set if no other section measures the workload or compares it with PostgreSQL.
+		onlyHere bool
 	}{
 		{"go", "appends, Go", 0.85, true},
 		{"asyncio", "appends, Python with asyncio", 0.8, false},
@@ -24,10 +24,10 @@ func floorRows() (rows []row) {
 	} {
 		floor, postgres := w.key+" floor", w.key+" postgres"
 		rows = append(rows, row{
-			key: w.key, workload: w.title, unit: "/s",
+			key: w.key, workload: w.title, unit: "/s", ratioOnly: !w.onlyHere,
 			baseline: floor, baselineName: "the floor", target: target{lower: w.ofFloor},
 		})
-		if w.withPostgres {
+		if w.onlyHere {
 			rows = append(rows, row{
 				key: w.key, workload: "… compared with PostgreSQL", unit: "/s", baseline: postgres, baselineName: "PostgreSQL",
 			})

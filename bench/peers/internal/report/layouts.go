@@ -36,8 +36,8 @@ var layouts = []sectionLayout{
 	{Releases, "Comparison with earlier releases",
 		"Each binary runs its own client and server, and the binaries alternate. Resident memory includes the mapped " +
 			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
-			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 0.95}},
-			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 0.95}},
+			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
+			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
 			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}},
 			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
 			{key: "anon", workload: "… RssAnon", unit: "MiB", baseline: "anon before", baselineName: FirstRelease},
@@ -57,7 +57,6 @@ var layouts = []sectionLayout{
 			"deleted too, by reading the whole log.", []row{
 			{key: "events", workload: "events in the log", unit: "events"},
 			{key: "rate", workload: "overall append rate", unit: "events/s"},
-			{key: "first", workload: "append rate at 100,000 events", unit: "events/s"},
 			{key: "last", workload: "append rate at the end", unit: "events/s", baseline: "first", baselineName: "the rate at 100,000", target: target{lower: 0.85}},
 			{key: "grown", workload: "append rate, alternating with a small log", unit: "events/s", baseline: "small", baselineName: "the small log", target: target{lower: 0.95}},
 			{key: "grown cpu", workload: "… server CPU time per event", unit: "µs", baseline: "small cpu", baselineName: "the small log"},
@@ -182,7 +181,6 @@ var layouts = []sectionLayout{
 			{key: "etcd 64", workload: "etcd, 3 nodes, 64 callers", unit: "events/s"},
 			{key: "gesta 256", workload: "single appends, 256 callers", unit: "events/s", baseline: "single 256", baselineName: "one node", target: target{lower: 0.3}},
 			{key: "gesta 256 p99", workload: "… p99", unit: "ms"},
-			{key: "single 256", workload: "one node, 256 callers", unit: "events/s"},
 			{key: "etcd 256", workload: "etcd, 3 nodes, 256 callers", unit: "events/s"},
 			{key: "idle cpu 8", workload: "8 idle shards: CPU per node", unit: "% of a core"},
 			{key: "idle cpu 1", workload: "1 idle shard: CPU per node", unit: "% of a core"},
@@ -205,7 +203,6 @@ var layouts = []sectionLayout{
 			"connection. A cold load is the loading of an entity that is not in memory.", []row{
 			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 cached entities", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.7}},
 			{key: "attach p99", workload: "… p99", unit: "ms"},
-			{key: "appends", workload: "plain appends", unit: "events/s"},
 			{key: "in process", workload: "commands, embedded handler", unit: "/s", baseline: "in process appends", baselineName: "plain appends", target: target{lower: 0.8}},
 			{key: "in process appends", workload: "plain gRPC appends to the embedded node", unit: "events/s"},
 			{key: "one entity", workload: "one entity, 64 callers", unit: "/s", target: target{lower: 5000}},
@@ -222,7 +219,6 @@ var layouts = []sectionLayout{
 			{key: "many", workload: "… compared with PostgreSQL", unit: "/s", baseline: "many postgres", baselineName: "PostgreSQL", target: target{lower: 2}},
 			{key: "few", workload: "transfers among 10 accounts, 256 callers", unit: "/s", baseline: "few postgres", baselineName: "PostgreSQL", target: target{lower: 1}},
 			{key: "three p50", workload: "three entities, one caller: p50", unit: "ms", baseline: "single p50", baselineName: "a single command", target: target{upper: 2}},
-			{key: "single", workload: "single commands, 256 callers", unit: "/s"},
 			{key: "single p50", workload: "single command, one caller: p50", unit: "ms"},
 			{key: "many postgres", workload: "PostgreSQL, 10,000 accounts", unit: "/s"},
 			{key: "few postgres", workload: "PostgreSQL, 10 accounts", unit: "/s"},
@@ -243,9 +239,7 @@ var layouts = []sectionLayout{
 			{key: "rewrite", workload: "rewriting segments", unit: "MiB/s", baseline: "copy", baselineName: "copying", target: target{lower: 0.4}},
 			{key: "copy", workload: "copying segments", unit: "MiB/s"},
 			{key: "concurrent", workload: "appends while segments are rewritten, 64 callers", unit: "events/s", baseline: "alone", baselineName: "appends alone", target: target{lower: 0.8}},
-			{key: "alone", workload: "appends alone", unit: "events/s"},
 			{key: "concurrent p99", workload: "appends while segments are rewritten: p99", unit: "ms", baseline: "alone p99", baselineName: "appends alone", target: target{upper: 2}},
-			{key: "alone p99", workload: "appends alone: p99", unit: "ms"},
 			{key: "segments", workload: "segments in the log", unit: "segments"},
 			{key: "touched", workload: "… rewritten to erase a single-segment stream", unit: "segments", target: target{upper: 1}},
 			{key: "updates", workload: "updates of 10,000 keys", unit: "events/s"},

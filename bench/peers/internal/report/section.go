@@ -68,6 +68,7 @@ type row struct {
 	baselineName string // description of the baseline
 	subtract     string // if set, the value with this key in the same round is subtracted
 	target       target
+	ratioOnly    bool // another section has the workload's figure, so the page shows only this row's ratio
 }
 
 // target is a performance target. The zero value means that the result has no target.
@@ -168,9 +169,14 @@ func (c sectionLayout) write(b *strings.Builder, s *Section) {
 	}
 	b.WriteString(resultsHeader)
 	for _, r := range c.rows {
-		if check := r.result(s); check.Value.N > 0 || !r.target.isZero() {
-			check.write(b)
+		check := r.result(s)
+		if check.Value.N == 0 && r.target.isZero() {
+			continue
 		}
+		if r.ratioOnly {
+			check.Value = Stat{}
+		}
+		check.write(b)
 	}
 	b.WriteString("\n")
 	for _, why := range s.Skipped {

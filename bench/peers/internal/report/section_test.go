@@ -94,3 +94,18 @@ func TestEarlierSectionsArePreserved(t *testing.T) {
 		t.Errorf("sections %+v", again.Sections)
 	}
 }
+
+// A section that repeats another's workload shows its ratio, but no second figure.
+func TestRepeatedWorkloadShowsOnlyItsRatio(t *testing.T) {
+	s := &Section{Name: Releases, Release: "v0.3"}
+	s.Add(1, "batches", 123_456)
+	s.Add(1, "batches before", 61_728)
+	f := sampleResults()
+	f.Put(s)
+	if page := f.Page(""); strings.Contains(page, "123,456") || !strings.Contains(page, "2.00 (2.00 … 2.00) × v0.3") {
+		t.Errorf("the page must have the ratio and not the rate:\n%s", page)
+	}
+	if table := f.Targets(); !strings.Contains(table, "123,456") {
+		t.Errorf("the table of targets must have the rate:\n%s", table)
+	}
+}
