@@ -38,7 +38,7 @@ var layouts = []sectionLayout{
 			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
 			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
 			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
-			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}},
+			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
 			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
 			{key: "anon", workload: "… RssAnon", unit: "MiB", baseline: "anon before", baselineName: FirstRelease},
 			{key: "start", workload: "`gesta version`", unit: "ms", baseline: "start before", baselineName: FirstRelease, target: target{upper: 1.3}},
@@ -57,7 +57,7 @@ var layouts = []sectionLayout{
 			"deleted too, by reading the whole log.", []row{
 			{key: "events", workload: "events in the log", unit: "events"},
 			{key: "rate", workload: "overall append rate", unit: "events/s"},
-			{key: "last", workload: "append rate at the end", unit: "events/s", baseline: "first", baselineName: "the rate at 100,000", target: target{lower: 0.85}},
+			{key: "last", workload: "append rate at the end", unit: "events/s", baseline: "first", baselineName: "the rate at 100,000 events", target: target{lower: 0.85}},
 			{key: "grown", workload: "append rate, alternating with a small log", unit: "events/s", baseline: "small", baselineName: "the small log", target: target{lower: 0.95}},
 			{key: "grown cpu", workload: "… server CPU time per event", unit: "µs", baseline: "small cpu", baselineName: "the small log"},
 			{key: "anon", workload: "peak RssAnon", unit: "MiB", target: target{upper: 512}},
@@ -192,19 +192,17 @@ var layouts = []sectionLayout{
 			{key: "plain write", workload: "plain writes to a file, synced at the end", unit: "MiB/s"},
 			{key: "log caught up", workload: "data copied during catch-up", unit: "MiB"},
 			{key: "appends meanwhile", workload: "appends during catch-up, 64 callers", unit: "events/s", baseline: "appends before", baselineName: "appends before catch-up", target: target{lower: 0.6}},
-			{key: "appends before", workload: "appends before catch-up", unit: "events/s"},
 		}},
 	partitionsLayout,
 	scaleOutLayout,
 	{Entities, "Entities",
 		"Commands go to a handler that is connected by one gRPC stream (`Attach`). Each command produces one " +
 			"256-byte event, which is durable before the reply. Server, handler and callers share the machine. In " +
-			"the embedded case they share one process, but the plain appends of its baseline still use a gRPC " +
-			"connection. A cold load is the loading of an entity that is not in memory.", []row{
+			"the embedded case they share one process. In the baseline, *plain appends*, as many callers append events " +
+			"over gRPC, without a handler. A cold load is the loading of an entity that is not in memory.", []row{
 			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 cached entities", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.7}},
 			{key: "attach p99", workload: "… p99", unit: "ms"},
 			{key: "in process", workload: "commands, embedded handler", unit: "/s", baseline: "in process appends", baselineName: "plain appends", target: target{lower: 0.8}},
-			{key: "in process appends", workload: "plain gRPC appends to the embedded node", unit: "events/s"},
 			{key: "one entity", workload: "one entity, 64 callers", unit: "/s", target: target{lower: 5000}},
 			{key: "cold p50", workload: "cold load, 10,000 events, snapshot every 100: p50", unit: "ms"},
 			{key: "cold p99", workload: "cold load: p99", unit: "ms", target: target{upper: 5}},
@@ -214,7 +212,8 @@ var layouts = []sectionLayout{
 	{Transactions, "Transactions",
 		"A transfer sends one command to each of two accounts, and each produces a 256-byte event. PostgreSQL locks and " +
 			"updates two rows and inserts two events in one stored function, with fsync and one connection per caller. " +
-			"Server, handler and callers share the machine, and a failed call fails the run.", []row{
+			"Server, handler and callers share the machine, and a failed call fails the run. In the baseline, *single " +
+			"commands*, as many callers send one command at a time, as under [Entities](#entities).", []row{
 			{key: "many", workload: "transfers among 10,000 accounts, 256 callers", unit: "/s", baseline: "single", baselineName: "single commands", target: target{lower: 0.35}},
 			{key: "many", workload: "… compared with PostgreSQL", unit: "/s", baseline: "many postgres", baselineName: "PostgreSQL", target: target{lower: 2}},
 			{key: "few", workload: "transfers among 10 accounts, 256 callers", unit: "/s", baseline: "few postgres", baselineName: "PostgreSQL", target: target{lower: 1}},

@@ -81,20 +81,20 @@ var sustainedLayout = sectionLayout{Sustained, "Queries during continuous writes
 	"The Go application of the [production setup](#production-setup) queries concurrently with 63 continuous writers. " +
 		"The lag and the memory are the highest that any node reported in a round.",
 	[]row{
-		{key: "mixed", workload: "commands", unit: "/s"},
-		{key: "p50 mixed", workload: "queries: p50", unit: "ms"},
+		{key: "mixed", workload: "commands, sustained", unit: "/s"},
+		{key: "p50 mixed", workload: "queries, sustained: p50", unit: "ms"},
 		{key: "p99 mixed", workload: "… p99", unit: "ms"},
 		{key: "lag mixed", workload: "lag of the view", unit: "events"},
 		{key: "memory mixed", workload: "memory of a node", unit: "MiB"},
 	}}
 
 var leaderChangesLayout = sectionLayout{LeaderChanges, "Entities during a change of leader",
-	"In the [production setup](#production-setup), 64 Go callers send commands to random entities, all of which are " +
-		"in memory and have a few events. The shard's leadership is transferred, and later the new leader is killed. " +
+	"In the [production setup](#production-setup), 64 Go callers send commands to random entities. There are many " +
+		"more entities than in that section, all in memory and with a few events. The shard's leadership is transferred, and later the new leader is killed. " +
 		"Each measurement starts with the change, after which an entity is loaded again on its first use. A failed, " +
 		"lost or repeated command fails the benchmark.",
 	[]row{
-		{key: "steady", workload: "commands without a change", unit: "/s"},
+		{key: "steady", workload: "commands to many entities, without a change", unit: "/s"},
 		{key: "slowest steady", workload: "… the slowest", unit: "ms"},
 		{key: "transfer", workload: "commands during a transfer", unit: "/s", baseline: "steady", baselineName: "no change"},
 		{key: "slowest transfer", workload: "… the slowest", unit: "ms"},

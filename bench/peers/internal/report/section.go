@@ -68,7 +68,7 @@ type row struct {
 	baselineName string // description of the baseline
 	subtract     string // if set, the value with this key in the same round is subtracted
 	target       target
-	ratioOnly    bool // another section has the workload's figure, so the page shows only this row's ratio
+	ratioOnly    bool // another section has the workload's rate, so the page shows only this row's ratio
 }
 
 // target is a performance target. The zero value means that the result has no target.
@@ -173,7 +173,7 @@ func (c sectionLayout) write(b *strings.Builder, s *Section) {
 		if check.Value.N == 0 && r.target.isZero() {
 			continue
 		}
-		if r.ratioOnly {
+		if r.ratioOnly && check.Ratio.N > 0 {
 			check.Value = Stat{}
 		}
 		check.write(b)

@@ -16,14 +16,14 @@ func growth(last float64) *Section {
 }
 
 func TestSectionVerdicts(t *testing.T) {
-	for last, verdict := range map[float64]string{85_000: "0.85 (0.85 … 0.85) × the rate at 100,000 | met", 84_000: "0.84 (0.84 … 0.84) × the rate at 100,000 | **missed**"} {
+	for last, verdict := range map[float64]string{85_000: "0.85 (0.85 … 0.85) × the rate at 100,000 events | met", 84_000: "0.84 (0.84 … 0.84) × the rate at 100,000 events | **missed**"} {
 		f := sampleResults()
 		f.Put(growth(last))
 		if page := f.Page(""); !strings.Contains(page, "## Log growth") || strings.Contains(page, "**missed**") {
 			t.Errorf("the page must have the section and no verdicts:\n%s", page)
 		}
 		page := f.Targets()
-		for _, want := range []string{verdict, "≥ 0.85 × the rate at 100,000", "| 0.70 s | 0.50 … 2.00 | ≤ 1 s |  | met |", "not measured"} {
+		for _, want := range []string{verdict, "≥ 0.85 × the rate at 100,000 events", "| 0.70 s | 0.50 … 2.00 | ≤ 1 s |  | met |", "not measured"} {
 			if !strings.Contains(page, want) {
 				t.Errorf("final rate %v: the table lacks %q:\n%s", last, want, page)
 			}
@@ -95,7 +95,7 @@ func TestEarlierSectionsArePreserved(t *testing.T) {
 	}
 }
 
-// A section that repeats another's workload shows its ratio, but no second figure.
+// A section that repeats another's workload shows its ratio, but no second rate.
 func TestRepeatedWorkloadShowsOnlyItsRatio(t *testing.T) {
 	s := &Section{Name: Releases, Release: "v0.3"}
 	s.Add(1, "batches", 123_456)
