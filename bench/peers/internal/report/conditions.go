@@ -4,8 +4,8 @@ package report
 const Conditions = "conditions"
 
 var conditionsLayout = sectionLayout{Conditions, "Append conditions",
-	"Each append writes one event of 256 bytes with two tags and no stream key, so the rates are not comparable with " +
-		"those under [Single node](#single-node). The 256 callers run without conflicts. With a recent " +
+	"Except in the last row, each append writes one event of 256 bytes with two tags and no stream key, so the rates are " +
+		"not comparable with those under [Single node](#single-node). The 256 callers run without conflicts. With a recent " +
 		"`after`, a caller's condition names its own tag and the position of its previous append. These appends and the " +
 		"unconditional ones start with an empty server. A uniqueness check names a new tag, has no `after`, and runs on the " +
 		"large log. One caller reads the 10 events of a random tag, which are spread over the whole log. UmaDB has its " +

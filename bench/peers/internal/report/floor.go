@@ -7,8 +7,8 @@ var floorLayout = sectionLayout{Floor, "One caller and the gRPC floor",
 	"The *gRPC floor* is a server that only writes and syncs each request, or returns 2,560 cached bytes from a file. " +
 		"Its callers use one bidirectional stream directly, without an SDK. It shows how much of a call's latency is due " +
 		"to gRPC and the disk. An append stores a JSON event of about 220 bytes, and the stored events are counted " +
-		"afterwards. The rates of the Python SDK are under [Python and TypeScript applications]" +
-		"(#python-and-typescript-applications), and those of reads are under [Stream reads](#stream-reads).",
+		"afterwards. The Python appends and the reads repeat the methods of [Python and TypeScript applications]" +
+		"(#python-and-typescript-applications) and [Stream reads](#stream-reads), in a separate run.",
 	floorRows()}
 
 func floorRows() (rows []row) {

@@ -38,7 +38,7 @@ var layouts = []sectionLayout{
 			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
 			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
 			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
-			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}, ratioOnly: true},
+			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}},
 			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
 			{key: "anon", workload: "… RssAnon", unit: "MiB", baseline: "anon before", baselineName: FirstRelease},
 			{key: "start", workload: "`gesta version`", unit: "ms", baseline: "start before", baselineName: FirstRelease, target: target{upper: 1.3}},

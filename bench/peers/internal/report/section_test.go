@@ -108,4 +108,8 @@ func TestRepeatedWorkloadShowsOnlyItsRatio(t *testing.T) {
 	if table := f.Targets(); !strings.Contains(table, "123,456") {
 		t.Errorf("the table of targets must have the rate:\n%s", table)
 	}
+	f.Put(&Section{Name: Releases, Values: []Value{{1, "batches", 123_456}}})
+	if page := f.Page(""); !strings.Contains(page, "123,456") {
+		t.Errorf("without a baseline, the page must have the rate:\n%s", page)
+	}
 }
