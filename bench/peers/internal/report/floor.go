@@ -15,20 +15,20 @@ func floorRows() (rows []row) {
 	for _, w := range []struct {
 		key, title string
 		ofFloor    float64 // the target
-		// onlyHere is set if no other section measures the workload or compares it with PostgreSQL.
-		onlyHere bool
+		// repeated is set if another section has the workload's rate and compares it with PostgreSQL.
+		repeated bool
 	}{
-		{"go", "appends, Go", 0.85, true},
-		{"asyncio", "appends, Python with asyncio", 0.8, false},
-		{"threads", "appends, Python with threads", 0.8, false},
-		{"read 1", "reading a 10-event stream, Go", 0, false},
+		{"go", "appends, Go", 0.85, false},
+		{"asyncio", "appends, Python with asyncio", 0.8, true},
+		{"threads", "appends, Python with threads", 0.8, true},
+		{"read 1", "reading a 10-event stream, Go", 0, true},
 	} {
 		floor, postgres := w.key+" floor", w.key+" postgres"
 		rows = append(rows, row{
-			key: w.key, workload: w.title, unit: "/s", ratioOnly: !w.onlyHere,
+			key: w.key, workload: w.title, unit: "/s", ratioOnly: w.repeated,
 			baseline: floor, baselineName: "the floor", target: target{lower: w.ofFloor},
 		})
-		if w.onlyHere {
+		if !w.repeated {
 			rows = append(rows, row{
 				key: w.key, workload: "… compared with PostgreSQL", unit: "/s", baseline: postgres, baselineName: "PostgreSQL",
 			})

@@ -198,8 +198,8 @@ var layouts = []sectionLayout{
 	{Entities, "Entities",
 		"Commands go to a handler that is connected by one gRPC stream (`Attach`). Each command produces one " +
 			"256-byte event, which is durable before the reply. Server, handler and callers share the machine. In " +
-			"the embedded case they share one process. In the baseline, *plain appends*, as many callers append events " +
-			"over gRPC, without a handler. A cold load is the loading of an entity that is not in memory.", []row{
+			"the embedded case they share one process. For the baseline (*plain appends*), the same number of callers " +
+			"append events over gRPC, without a handler. A cold load is the loading of an entity that is not in memory.", []row{
 			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 cached entities", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.7}},
 			{key: "attach p99", workload: "… p99", unit: "ms"},
 			{key: "in process", workload: "commands, embedded handler", unit: "/s", baseline: "in process appends", baselineName: "plain appends", target: target{lower: 0.8}},
@@ -212,8 +212,8 @@ var layouts = []sectionLayout{
 	{Transactions, "Transactions",
 		"A transfer sends one command to each of two accounts, and each produces a 256-byte event. PostgreSQL locks and " +
 			"updates two rows and inserts two events in one stored function, with fsync and one connection per caller. " +
-			"Server, handler and callers share the machine, and a failed call fails the run. In the baseline, *single " +
-			"commands*, as many callers send one command at a time, as under [Entities](#entities).", []row{
+			"Server, handler and callers share the machine, and a failed call fails the run. For the baseline " +
+			"(*single commands*), the same number of callers send one command at a time, as under [Entities](#entities).", []row{
 			{key: "many", workload: "transfers among 10,000 accounts, 256 callers", unit: "/s", baseline: "single", baselineName: "single commands", target: target{lower: 0.35}},
 			{key: "many", workload: "… compared with PostgreSQL", unit: "/s", baseline: "many postgres", baselineName: "PostgreSQL", target: target{lower: 2}},
 			{key: "few", workload: "transfers among 10 accounts, 256 callers", unit: "/s", baseline: "few postgres", baselineName: "PostgreSQL", target: target{lower: 1}},

@@ -89,12 +89,13 @@ var sustainedLayout = sectionLayout{Sustained, "Queries during continuous writes
 	}}
 
 var leaderChangesLayout = sectionLayout{LeaderChanges, "Entities during a change of leader",
-	"In the [production setup](#production-setup), 64 Go callers send commands to random entities. There are many " +
-		"more entities than in that section, all in memory and with a few events. The shard's leadership is transferred, and later the new leader is killed. " +
+	"In the [production setup](#production-setup), 64 Go callers send commands to random entities. This benchmark " +
+		"has more entities than that one. All of them are in memory and have a few events. The shard's leadership is " +
+		"transferred, and later the new leader is killed. " +
 		"Each measurement starts with the change, after which an entity is loaded again on its first use. A failed, " +
 		"lost or repeated command fails the benchmark.",
 	[]row{
-		{key: "steady", workload: "commands to many entities, without a change", unit: "/s"},
+		{key: "steady", workload: "commands without a change of leader", unit: "/s"},
 		{key: "slowest steady", workload: "… the slowest", unit: "ms"},
 		{key: "transfer", workload: "commands during a transfer", unit: "/s", baseline: "steady", baselineName: "no change"},
 		{key: "slowest transfer", workload: "… the slowest", unit: "ms"},
