@@ -6,8 +6,11 @@ import json
 import logging
 import queue
 import socket
+import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from types import SimpleNamespace
 
 import grpc
@@ -18,6 +21,24 @@ from gestadb._pb import runtime_pb2 as pb
 from shared import TIMEOUT, counter, decide, fails
 
 FATAL_AMOUNT = 13
+
+SIGNALED_HANDLER = """
+import faulthandler, signal, sys, threading, time
+from gestadb import Client, _cluster, _handler
+from shared import TIMEOUT, counter
+
+def raise_signal():
+    name = input()
+    time.sleep(0.5)  # lets the main thread begin to wait
+    signal.raise_signal(signal.Signals[name])
+
+faulthandler.dump_traceback_later(TIMEOUT, exit=True)
+_cluster.Cluster._refresh = lambda _: iter(())
+_handler.DRAIN_TIMEOUT = _handler.DRAIN_QUIET_PERIOD = TIMEOUT
+signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job inherits SIG_IGN
+threading.Thread(target=raise_signal, daemon=True).start()
+Client(sys.argv[1]).serve(counter(), service="s")
+"""
 
 
 class Fatal(BaseException):
@@ -177,6 +198,27 @@ def test_stop_drains_all_attachments(run):
     assert not run.served.done()
     run.secondary.finish_drain()
     run.served.result(TIMEOUT)
+
+
+@pytest.mark.parametrize(("name", "invited"), [("SIGTERM", False), ("SIGTERM", True), ("SIGINT", True)])
+def test_idle_handler_stops_on_a_signal_in_another_thread(name, invited):
+    """A signal does not wake the main thread if it arrives just before a wait or, as here, in another thread."""
+    node = Scripted()
+    command = [sys.executable, "-c", SIGNALED_HANDLER, node.addr]
+    with subprocess.Popen(command, cwd=Path(__file__).parent, stdin=subprocess.PIPE, text=True) as process:
+        try:
+            attachments = [node.welcome()]
+            if invited:
+                attachments[0].send(invitations=[node.invitation("n2")])
+                attachments.append(node.welcome())
+            print(name, file=process.stdin, flush=True)
+            for attachment in attachments:
+                attachment.expect_drain()
+                attachment.finish_drain()
+            assert process.wait(TIMEOUT) == 0
+        finally:
+            process.kill()
+            node.server.stop(None).wait()
 
 
 def test_next_primary_attaches_while_the_secondary_drains(run):

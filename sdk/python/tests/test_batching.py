@@ -237,6 +237,24 @@ async def test_timeout_ends_only_its_call(db, nodes, timeout):
     assert (await task).revision == STREAMED
 
 
+def test_call_times_out_after_a_signal_handler_has_outlasted_its_deadline(nodes):
+    program = f"""
+import signal, time, gestadb
+gestadb._cluster.Cluster._refresh = lambda _: iter(())
+gestadb._batching.STREAM_LIFETIME = 3600
+with gestadb.Client(timeout={TIMEOUT}) as db:
+    while db.append("t", "open", gestadb.Event("A")).revision != {STREAMED}:
+        pass
+    signal.signal(signal.SIGALRM, lambda *_: time.sleep(0.5))
+    signal.setitimer(signal.ITIMER_REAL, 0.2)
+    try:
+        db.append("t", "k", gestadb.Event("A"), timeout=0.5)
+    except gestadb.GestaError as e:
+        print(e.code)
+"""
+    assert python(nodes[0], "-c", program) in ("unknown_outcome\n", "unavailable\n")  # the latter if it was not sent
+
+
 @pytest.mark.parametrize("db", ["async"], indirect=True)
 @in_loop
 async def test_canceled_call_cancels_the_stream_after_its_neighbors(db, nodes):

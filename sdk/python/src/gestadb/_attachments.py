@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import functools
 import logging
+import math
 import queue
 import threading
 from collections.abc import Callable, Generator, Iterator
@@ -16,6 +17,7 @@ from gestadb._client import POLL_INTERVAL
 from gestadb._cluster import Attempt, Cluster
 from gestadb._errors import AttemptFailed
 from gestadb._handler import METHOD, Handler, Invited, Service
+from gestadb._inbox import Inbox
 from gestadb._retry import Reconnect
 from gestadb._tasks import _stream
 from gestadb._threads import Threads, _sleep
@@ -46,7 +48,7 @@ class ThreadAttachments:
         self._cluster = threads.cluster
         self._service = service
         self._stopping = stopping
-        self._inbox: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+        self._inbox: Inbox[Callable[[], None]] = Inbox()
         self._receivers: set[threading.Thread] = set()
         self._error: BaseException | None = None
         self._aborted = False
@@ -61,7 +63,7 @@ class ThreadAttachments:
                     self._start(primaries)
                     break
             while self._receivers and not self._cluster.inherited:
-                self._inbox.get()()
+                self._inbox.get(math.inf)()
         finally:
             self._aborted = True
             if not self._cluster.inherited:

@@ -15,13 +15,14 @@ from gestadb._client import POLL_INTERVAL
 from gestadb._cluster import FAILOVER_HEADER, Attempt, Cluster, Discovery, Options
 from gestadb._entity_queues import EntityQueues
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
+from gestadb._inbox import Inbox
 from gestadb._retry import Call
 from gestadb._windows import Windows
 
 T = TypeVar("T")
 
 Send: TypeAlias = Callable[[Attempt, str, bytes, float], bytes]
-_Stream: TypeAlias = "CallStream[queue.SimpleQueue[Reply]]"
+_Stream: TypeAlias = CallStream[Inbox[Reply]]
 
 CLOSE_TIMEOUT = 2.0  # how long `close` or a fork waits for threads, one of which may be in a token function
 
@@ -123,13 +124,12 @@ class Threads:
         """Make a call on the connection's stream. Return None if the attempt must be a unary call instead."""
         while call.stream and self._batching:
             stream = stream_for(attempt, call.stream, self._start_stream)
-            replies: queue.SimpleQueue[Reply] = queue.SimpleQueue()
+            replies: Inbox[Reply] = Inbox()
             call_id = stream.add(replies, call)
             if not call_id:
                 break
             try:
-                timeout = max(stream.deadline_of(call) - time.monotonic(), 0)
-                reply = replies.get(timeout=min(timeout, threading.TIMEOUT_MAX))
+                reply = replies.get(stream.deadline_of(call))
             except queue.Empty:
                 reply = stream.time_out(call_id)
             finally:
