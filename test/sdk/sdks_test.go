@@ -183,18 +183,21 @@ func run(t *testing.T, cmd *exec.Cmd) {
 }
 
 // background starts a command. When the test ends, it calls stop and waits for the process to exit. If mustSucceed is
-// true, its exit status must be 0.
+// true, its exit status must be 0. A process that does not exit is aborted, so that Python logs its stacks.
 func background(t *testing.T, cmd *exec.Cmd, mustSucceed bool, stop func()) {
 	t.Helper()
 	var log strings.Builder
 	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
+	if err := withEnv(cmd, "PYTHONFAULTHANDLER=1").Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		stop()
-		defer time.AfterFunc(testkit.Timeout, func() { _ = cmd.Process.Kill() }).Stop()
-		if err := cmd.Wait(); err != nil && mustSucceed {
+		abort := time.AfterFunc(testkit.Timeout, func() { _ = cmd.Process.Signal(syscall.SIGABRT) })
+		err := cmd.Wait()
+		if !abort.Stop() {
+			t.Errorf("%v did not exit within %v", cmd.Args, testkit.Timeout)
+		} else if err != nil && mustSucceed {
 			t.Errorf("%v: %v", cmd.Args, err)
 		}
 		if text := log.String(); t.Failed() {
