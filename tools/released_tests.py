@@ -7,6 +7,7 @@ Java's tests are compiled together, and always run.
 test/compat/testdata/RELEASE/differences/LANGUAGE.txt lists the tests that are meant to fail. Each paragraph is a
 comment with the reason, followed by one test per line. The check fails if another test fails, or a listed one does not.
 A Go test file that no longer compiles inside its package is listed by its path. Skipped tests are printed, not counted.
+A test with a race of its own cannot be listed, because it usually passes. differences/races.patch corrects such tests.
 """
 
 import argparse
@@ -61,6 +62,9 @@ def extract(release: str, language: str) -> Path:
     if archive.returncode:
         sys.exit(f"cannot extract release {release} from the Git history; use a full clone")
     subprocess.run(["tar", "-xf", "-"], cwd=tree, input=archive.stdout, check=True)
+    races = ROOT / "test/compat/testdata" / release / "differences/races.patch"
+    if races.exists():
+        subprocess.run(["git", "apply", f"--directory={tree.relative_to(ROOT)}", races], cwd=ROOT, check=True)
     return tree
 
 
