@@ -27,7 +27,7 @@
 //	queries.json    the column names, column types and value types of SQL queries on that directory
 //	level9*.tar.gz  a data directory with packed segments, history, claims, an ownership and an audit log; its backup
 //	level9-*.json   a past position, and what the release returned after reopening and restoring them
-//	differences/    the release's own SDK tests that "tools/sdk releases" expects to fail, and the reasons
+//	differences/    the release's SDK tests that "tools/sdk releases" expects to fail, and a patch for those with races
 //	sdk/            the public APIs of the Python, TypeScript and Java SDKs, which "tools/sdk api" checks
 //	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
 //
