@@ -167,6 +167,12 @@ func (u *upstream) discardChanges() {
 		return
 	}
 	u.exec("create table $lost (id int)", "drop table $lost", "flush binary logs")
+	// The sources share the binlog. Drain the others so that the purge cannot cause a gap for them.
+	for _, other := range u.upstreams {
+		if other != u {
+			other.drain()
+		}
+	}
 	testkit.Eventually(u.t, "the binlog is purged", func() bool {
 		u.exec("purge binary logs before now() + interval 1 day")
 		return u.countRows("show binary logs") == 1
