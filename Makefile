@@ -9,6 +9,7 @@ DURATION  ?= 10m
 SEED      ?= 0
 BENCH     ?=
 COUNT     ?= 1
+PKG       ?=
 ONLY      ?=
 PARTS     ?= 1 2 3 4 5 6 7 8
 VULNDB    ?= https://vuln.go.dev
@@ -129,9 +130,10 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 # Some quick tests wait for timers, so more packages run at once than there are cores. If memory is the limit,
 # GOMAXPROCS also bounds the parallel tests within each package.
 test: PACKAGE_TIMEOUT = 10m
-test: ## run the quick tests of the packages that have changed: no root, no external servers
+test: ## run the quick tests, without root or external servers (PKG=./internal/view ONLY=TestName selects some)
 	@echo "compiling and testing; each package is listed when it has passed"
-	@$(if $(JOB_LIMIT),GOMAXPROCS=2) $(QUICK_TEST) -short -p $(or $(JOB_LIMIT),$$(($(CORES) + 1))) tier:quick
+	@$(if $(JOB_LIMIT),GOMAXPROCS=2) $(QUICK_TEST) -p $(or $(JOB_LIMIT),$$(($(CORES) + 1))) \
+	  $(if $(value ONLY),-run '$(value ONLY)',-short) $(or $(PKG),tier:quick)
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations test-system test-bench test-openapi

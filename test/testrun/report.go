@@ -49,6 +49,7 @@ type report struct {
 	failures                []string
 	quarantineOutcomes      []string
 	quarantinedPackageFails int
+	ranTests                bool // at least one package had a test that matched -run
 }
 
 func newReport(out io.Writer, quarantine map[testID]string) *report {
@@ -142,8 +143,13 @@ func (r *report) finishPackage(p *packageRun, e event) {
 	delete(r.running, e.Package)
 	name := strings.TrimPrefix(e.Package, modulePrefix)
 	r.packages = append(r.packages, timing{name, e.Elapsed})
+	// The events cannot show this: with -run TestA/misspelled, TestA starts and passes without any subtest.
+	unmatched := strings.Contains(p.output.String(), "testing: warning: no tests to run")
+	if e.Action == "skip" || e.Action == "pass" && unmatched { // "skip" means that there are no test files
+		return
+	}
+	r.ranTests = true
 	switch {
-	case e.Action == "skip": // no test files
 	case e.Action == "pass":
 		fmt.Fprintf(r.out, "ok  \t%s\t%.3fs\n", e.Package, e.Elapsed)
 	case p.quarantined && !p.failed && !p.crashed && len(p.unfinished) == 0:
@@ -185,6 +191,8 @@ func (r *report) finish(exit error) error {
 		return errors.New("tests failed")
 	case exit != nil && r.quarantinedPackageFails == 0:
 		return fmt.Errorf("go test: %w", exit)
+	case !r.ranTests:
+		return errors.New("no test matches; check the packages (PKG) and the pattern (ONLY)")
 	}
 	return nil
 }

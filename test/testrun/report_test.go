@@ -26,6 +26,10 @@ func TestVerdict(t *testing.T) {
 			append([]event{{Action: "output", Test: "TestA/sub", Output: "stuck\n"}}, flaky...), "fail", false, "stuck"},
 		"failure in TestMain": {[]event{{Action: "output", Output: "leak\n"}}, "fail", false, "leak"},
 		"go test died":        {test("TestA", "pass", ""), "", false, "1 passed"},
+		"no test files":       {nil, "skip", false, "0 passed"},
+		"no subtest matches": {
+			append(test("TestA", "pass", ""), event{Action: "output", Output: "testing: warning: no tests to run\n"}),
+			"pass", false, "0 failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			quarantine, err := parseQuarantine("# comment\n\np TestFlaky times out\n")
@@ -39,7 +43,7 @@ func TestVerdict(t *testing.T) {
 				r.add(e)
 			}
 			var exit error
-			if c.result != "pass" {
+			if c.result != "pass" && c.result != "skip" {
 				exit = errors.New("exit status 1")
 			}
 			err = r.finish(exit)
