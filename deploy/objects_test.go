@@ -184,6 +184,10 @@ func TestSelectors(t *testing.T) {
 		for i, spread := range set.Spec.Template.Spec.TopologySpreadConstraints {
 			selected["spread "+string(rune('0'+i))] = spread.LabelSelector.MatchLabels
 		}
+		if values["affinity"] == nil {
+			apart := set.Spec.Template.Spec.Affinity.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution
+			selected["anti-affinity"] = apart[0].PodAffinityTerm.LabelSelector.MatchLabels
+		}
 		for what, selector := range selected {
 			s := labels.SelectorFromSet(selector)
 			if len(selector) == 0 || !s.Matches(labels.Set(pod)) || s.Matches(labels.Set(test)) {

@@ -80,7 +80,8 @@ clusterDomain: cluster.local
 # topology.kubernetes.io/zone on pods automatically. Leave empty to disable zone awareness.
 zoneLabel: ""
 
-# Spreads pods across nodes and zones. DoNotSchedule leaves a pod pending instead of placing two on one node.
+# Spreads pods across nodes and zones. DoNotSchedule leaves a pod pending instead of placing two on one node, and uses
+# only nodes that have a zone label.
 topologySpread:
   whenUnsatisfiable: ScheduleAnyway
 
@@ -104,9 +105,12 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
+# Omits runAsUser, runAsGroup and fsGroup from all pods, for a platform that assigns these IDs, such as OpenShift.
+omitUserIDs: false
+
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
-affinity: {}
+affinity: {} # replaces the default, which prefers a separate node for each pod
 priorityClassName: ""

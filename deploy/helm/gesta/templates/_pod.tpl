@@ -70,13 +70,19 @@ httpGet:
   {{- end }}
 {{- end }}
 
+{{- define "gesta.identity" -}}
+runAsNonRoot: true
+{{- if not (get .Values "omitUserIDs") }}
+runAsUser: 65532
+runAsGroup: 65532
+fsGroup: 65532
+{{- end }}
+{{- end }}
+
 {{/* The settings that the nodes share with the restore Job, whose volume must be usable by pod 0. */}}
 {{- define "gesta.podSettings" -}}
 securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
+  {{- include "gesta.identity" . | nindent 2 }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault

@@ -40,6 +40,18 @@ spec:
       enableServiceLinks: false # service link variables would be read as unknown GESTA_* settings
       terminationGracePeriodSeconds: {{ add .Values.preStopSeconds .Values.drainSeconds 10 }}
       {{- include "gesta.podSettings" . | nindent 6 }}
+      {{- if not .Values.affinity }}
+      # The scheduler ignores both spread constraints for a host that has no zone label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "gesta.selector" . | nindent 20 }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range $key := list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1

@@ -16,10 +16,7 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext:
-    runAsNonRoot: true
-    runAsUser: 65532
-    runAsGroup: 65532
-    fsGroup: 65532
+    {{- include "gesta.identity" . | nindent 4 }}
     seccompProfile:
       type: RuntimeDefault
   {{- with .Values.image.pullSecrets }}
