@@ -53,7 +53,7 @@ TEST = $(CACHED_TEST) -count=1
 # The seeds are read before the go command starts to record a test's inputs, so only the default seeds may use its cache.
 QUICK_TEST = $(if $(filter-out 1,$(TEST_SEED) $(RAPID_SEED)),$(TEST),$(CACHED_TEST))
 
-# If Go is missing or too old, tools/golang downloads it into bin/tools/go.
+# If Go is missing, too old or too new, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
 export PATH := $(or $(shell tools/golang),$(error cannot find or download Go))
 ifneq ($(findstring $(CURDIR)/bin/tools/go/bin,$(PATH)),)

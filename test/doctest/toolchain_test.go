@@ -8,6 +8,7 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
+	"go/build"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -24,7 +25,7 @@ import (
 )
 
 // basePrograms are the programs expected on a machine without Go or a compiler.
-var basePrograms = strings.Fields("sh make git curl tar gzip sha256sum uname mkdir mktemp rm mv cp cut grep head dirname cat env awk ls test")
+var basePrograms = strings.Fields("sh make git curl tar gzip sha256sum uname mkdir mktemp rm mv cp cut grep head dirname cat env awk ls sed test")
 
 // bareMachine simulates a machine without Go. It has Gesta's source and a local server that offers a Go archive.
 type bareMachine struct {
@@ -213,5 +214,41 @@ func TestFetchesGoOnlyIfNeeded(t *testing.T) {
 	out, err = f.run("tools/golang")
 	if err != nil || !strings.Contains(out, "go1.18.1); downloading") || !strings.HasSuffix(out, "/bin/tools/go/bin:"+f.path+"\n") {
 		t.Errorf("with an old Go: %v\n%s", err, out)
+	}
+}
+
+// fakeGo returns a script that reports a version of Go, and otherwise succeeds.
+func fakeGo(version string) []byte { return []byte("#!/bin/sh\necho " + version + "\n") }
+
+// TestReplacesUnsupportedGo checks that the installed Go is used if and only if the most demanding dependency has the
+// files for its release.
+func TestReplacesUnsupportedGo(t *testing.T) {
+	list := exec.Command("go", "list", "-f", "{{.Dir}}", "github.com/cockroachdb/swiss")
+	list.Dir = root
+	dependency, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	compiler := build.Default
+	compiler.ReleaseTags = nil
+	for minor := 1; minor <= 30; minor++ {
+		release := fmt.Sprint("go1.", minor)
+		compiler.ReleaseTags = append(compiler.ReleaseTags, release)
+		if minor < 26 {
+			continue // go.mod refuses these
+		}
+		supported, err := compiler.MatchFile(strings.TrimSpace(string(dependency)), "runtime_go1.20.go")
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := newBareMachine(t, func(name string) bool { return name == "tools/golang" })
+		f.publish(tarball(t, func(add func(string, []byte)) { add("go/bin/go", fakeGo("go1.26.8")) }))
+		for _, version := range []string{release + ".1", release + "rc1", "devel " + release + "-1a2b3c"} {
+			f.write(filepath.Join(f.path, "go"), fakeGo(version))
+			out, err := f.run("tools/golang")
+			if replaced := strings.Contains(out, "/bin/tools/go/bin:"); err != nil || replaced == supported {
+				t.Errorf("%s is supported: %t, but was replaced: %t (%v)\n%s", version, supported, replaced, err, out)
+			}
+		}
 	}
 }
