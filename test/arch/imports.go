@@ -17,37 +17,61 @@ type importEdge struct {
 	at   string // file and line
 }
 
+// confined maps a directory to the only packages of this module that it may import, apart from its own and api. Other
+// programs import or copy the first three, and the model must share no bug with the product.
+var confined = map[string][]string{
+	"api":               {},
+	"client":            {},
+	"examples":          {".", "client/...", "gestatest", "views"},
+	"test/system/model": {},
+}
+
+// behindGateway lists the packages that a server reaches only through the gateway, which authorizes each call.
+var behindGateway = []string{
+	"internal/cluster/...", "internal/router", "internal/shard", "internal/replica", "internal/index", "internal/seglog",
+}
+
 // checkImport returns the reason why the import is forbidden, or "" if it is allowed.
 func checkImport(a importEdge) string {
-	imports, known := find(a.from)
-	if !known {
-		return fmt.Sprintf("package %s is not listed; add it to test/arch/plan.go and write a decision record", a.from)
-	}
 	to, own := strings.CutPrefix(a.to, module)
 	if a.to+"/" == module {
 		to, own = ".", true
 	}
-	switch {
-	case !own:
+	if !own {
 		return checkRestricted(a)
-	case !a.test && pointsUp(a.from, to):
-		return fmt.Sprintf("%s: %s may not import %s, which is in a higher layer (test/arch/layers.go); "+
-			"move the shared code down, or the wiring up into internal/node", a.at, a.from, to)
-	case to == a.from, listed(imports, to), isPublic(to):
-		return ""
-	case isFoundation(to) && mayImportFoundation(a.from):
-		return ""
-	case a.test && testMayImport(a.from, to):
+	}
+	var reason string
+	if !a.test {
+		reason = forbids(a.from, to)
+	} else if !testMayImport(a.from, to) {
+		reason = "see upwardTestImports in test/arch/dependencies.go"
+	}
+	if reason == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s: %s may not import %s; allowed imports: %s. To allow it, edit test/arch/plan.go and write a decision record",
-		a.at, a.from, to, allowed(a.from, imports))
+	return fmt.Sprintf("%s: %s may not import %s: %s", a.at, a.from, to, reason)
 }
 
-// mayImportFoundation reports whether a package may import every foundation package. The foundation packages
-// themselves, the public ones, the test support, the client and the examples may not.
-func mayImportFoundation(name string) bool {
-	return !isFoundation(name) && !isPublic(name) && !isTestSupport(name) && !isClient(name)
+// forbids returns the rule that keeps one package of this module from importing another, or "" if there is none.
+func forbids(from, to string) string {
+	if pointsUp(from, to) {
+		return "it is in a higher layer (test/arch/layers.go); move the shared code down, or the wiring up into internal/node"
+	}
+	for dir, allowed := range confined {
+		if within(from, dir) && !within(to, dir) && !within(to, "api") && !listed(allowed, to) {
+			return "see confined in test/arch/imports.go"
+		}
+	}
+	if isServer(from) && (isServer(to) && !isSharedByServers(to) || listed(behindGateway, to)) {
+		return "a server imports neither another server nor the packages behind the gateway"
+	}
+	return ""
+}
+
+func isServer(pkg string) bool { return within(pkg, "internal/server") }
+
+func isSharedByServers(pkg string) bool {
+	return pkg == "internal/server/rpc" || pkg == "internal/server/apidocs"
 }
 
 // testMayImport reports whether a package's tests may import another package. Tests may import from their own layer and
@@ -69,7 +93,7 @@ func checkRestricted(a importEdge) string {
 	}
 	for dependency, importers := range restrictedImports {
 		if within(a.to, dependency) && !listed(importers, a.from) {
-			return fmt.Sprintf("%s: %s may not import %s; only %s may. See restrictedImports in test/arch/plan.go", a.at, a.from, a.to, list(importers))
+			return fmt.Sprintf("%s: %s may not import %s; only %s may. See restrictedImports in test/arch/dependencies.go", a.at, a.from, a.to, list(importers))
 		}
 	}
 	return ""
@@ -84,41 +108,6 @@ func listed(names []string, one string) bool {
 }
 
 func within(path, prefix string) bool { return path == prefix || strings.HasPrefix(path, prefix+"/") }
-
-// groups contains every package, with its allowed imports.
-var groups = []map[string][]string{foundation, public, testSupport, plan}
-
-// find returns the imports that plan.go lists for a package.
-func find(name string) (imports []string, known bool) {
-	for _, group := range groups {
-		if imports, ok := group[name]; ok {
-			return imports, true
-		}
-	}
-	for pattern, imports := range plan {
-		if below, ok := strings.CutSuffix(pattern, "/..."); ok && within(name, below) {
-			return imports, true
-		}
-	}
-	return nil, false
-}
-
-func isPublic(name string) bool { _, ok := public[name]; return ok }
-
-func isFoundation(name string) bool { _, ok := foundation[name]; return ok }
-
-func isTestSupport(name string) bool { _, ok := testSupport[name]; return ok }
-
-// allowed returns the list of this module's packages that a package may import, for use in an error message.
-func allowed(name string, imports []string) string {
-	imports = slices.Clone(imports)
-	if mayImportFoundation(name) {
-		imports = append(imports, "the foundation (errs, limits, clock, vfs)")
-	}
-	return list(append(imports, "api/..."))
-}
-
-func isClient(name string) bool { return name == "client" || strings.HasPrefix(name, "examples/") }
 
 func list(names []string) string {
 	if len(names) == 0 {

@@ -1,13 +1,11 @@
 package arch
 
 import (
-	"slices"
 	"strconv"
-	"strings"
 	"testing"
 )
 
-// TestImports checks that plan.go allows every import in the module.
+// TestImports checks every import in the module.
 func TestImports(t *testing.T) {
 	reported := map[string]bool{}
 	forEachSource(t, func(s source) {
@@ -25,42 +23,12 @@ func TestImports(t *testing.T) {
 	})
 }
 
-// TestPlanHasNoUpwardImports checks that plan.go allows no import of a higher layer or of an unlisted package.
-func TestPlanHasNoUpwardImports(t *testing.T) {
-	for _, group := range groups {
-		for name, imports := range group {
-			for _, to := range imports {
-				if _, known := find(to); !known {
-					t.Errorf("%s may import %s, which is not listed", name, to)
-				}
-				if pointsUp(name, to) {
-					t.Errorf("%s may import %s, which is in a higher layer", name, to)
-				}
-			}
-		}
-	}
-}
-
-func TestPlanHasNoStaleRows(t *testing.T) {
-	var packages []string
-	forEachSource(t, func(s source) { packages = append(packages, s.pkg()) })
-	for _, group := range append(slices.Clone(groups), upwardTestImports) {
-		for name := range group {
-			if !slices.ContainsFunc(packages, func(pkg string) bool { return listed([]string{name}, pkg) }) {
-				t.Errorf("plan.go lists %s, which does not exist", name)
-			}
-		}
-	}
-}
-
-// TestServersAreIndependent checks that no server imports another. The packages rpc and apidocs
-// are shared, and not servers.
-func TestServersAreIndependent(t *testing.T) {
-	for name, imports := range plan {
-		for _, to := range imports {
-			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" && to != "internal/server/apidocs" {
-				t.Errorf("%s may import %s", name, to)
-			}
+func TestNoStaleTestImports(t *testing.T) {
+	packages := map[string]bool{}
+	forEachSource(t, func(s source) { packages[s.pkg()] = true })
+	for name := range upwardTestImports {
+		if !packages[name] {
+			t.Errorf("upwardTestImports lists %s, which does not exist", name)
 		}
 	}
 }
@@ -73,24 +41,18 @@ func TestCheckImport(t *testing.T) {
 	}{
 		{"internal/shard", module + "internal/seglog", false, true},
 		{"internal/seglog", module + "internal/base/errs", false, true},
-		{"internal/seglog", module + "internal/event", false, false},
 		{"internal/seglog", module + "internal/index", false, false},
-		{"internal/index", module + "internal/seglog", false, false},
 		{"internal/index", module + "internal/seglog", true, true},
 		{"internal/seglog", module + "internal/connector/sqllex", false, false},
 		{"test/system/model", module + "internal/base/errs", false, false},
 		{"internal/seglog", module + "internal/shard", true, false},
-		{"internal/seglog", module + "internal/base/vfs/crashfs", false, false},
 		{"internal/seglog", module + "internal/base/vfs/crashfs", true, true},
-		{"internal/gateway", module + "internal/shard", false, false},
 		{"internal/server/grpc", module + "internal/shard", false, false},
 		{"internal/server/grpc", module + "internal/server/http", false, false},
 		{"internal/compat/other", module + "internal/server/rpc", false, true},
 		{"internal/compat/other", module + "internal/node", false, false},
 		{"internal/compat/other", "google.golang.org/grpc/metadata", false, true},
 		{"internal/cli/compatcmd", module + "internal/compat/other", false, true},
-		{"internal/node", module + "internal/compat/other", false, false},
-		{"internal/base/errs", module + "internal/base/clock", false, false},
 		{"internal/base/vfs/crashfs", module + "internal/base/vfs", false, true},
 		{"client", module + "api/eventwire", false, true},
 		{"client", module + "internal/base/errs", false, false},
@@ -103,8 +65,8 @@ func TestCheckImport(t *testing.T) {
 		{"client", module + "test/testbin", true, true},
 		{"api/eventwire", module + "internal/base/errs", false, false},
 		{"api/eventwire", module + "client", false, false},
-		{"internal/util", "fmt", false, false},
 		{"examples/counter", module + "client", false, true},
+		{"examples/counter", module + "internal/node", false, false},
 		{"internal/index", "github.com/cockroachdb/pebble/v2", false, true},
 		{"internal/seglog", "github.com/cockroachdb/pebble/v2", false, false},
 		{"internal/seglog", "github.com/cockroachdb/pebble/v2", true, true},

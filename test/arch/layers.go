@@ -18,6 +18,9 @@ var layers = []string{
 	"background", "health", "peer", "base",
 }
 
+// testSupport lists the packages that tests of any layer may import.
+var testSupport = []string{"test/servers", "test/testkit", "test/testbin"}
+
 // directoryOf returns the directory of internal/ that contains a package, or "" if there is none.
 func directoryOf(pkg string) string {
 	rest, ok := strings.CutPrefix(pkg, "internal/")
@@ -28,13 +31,13 @@ func directoryOf(pkg string) string {
 	return dir
 }
 
-// layerOf returns the index of a package's layer. Outside internal/, the public packages and the test support are in
+// layerOf returns the index of a package's layer. Outside internal/, api and the test support are in
 // the lowest layer, and all others in the highest.
 func layerOf(pkg string) int {
 	switch {
 	case within(pkg, "internal"):
 		return slices.Index(layers, directoryOf(pkg))
-	case isPublic(pkg), isTestSupport(pkg):
+	case within(pkg, "api"), slices.Contains(testSupport, pkg):
 		return len(layers) - 1
 	}
 	return 0

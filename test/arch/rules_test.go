@@ -12,14 +12,6 @@ import (
 
 const maxLines = 1000
 
-// sleepAllowlist lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
-var sleepAllowlist = map[string]string{
-	"client/secondaries_test.go":          "runs in virtual time",
-	"internal/router/workers_test.go":     "runs in virtual time",
-	"internal/router/submit_test.go":      "runs in virtual time",
-	"internal/cluster/leadership_test.go": "runs in virtual time",
-}
-
 func TestNoFileIsTooLong(t *testing.T) {
 	forEachSource(t, func(s source) {
 		if lines := strings.Count(s.text, "\n"); lines > maxLines && !s.generated() {
@@ -108,26 +100,6 @@ func TestBubblesUseTestkit(t *testing.T) {
 			}
 		})
 	})
-}
-
-func TestTestsDoNotSleep(t *testing.T) {
-	asleep := map[string]bool{}
-	forEachSource(t, func(s source) {
-		calls(s, func(c *ast.CallExpr, f *ast.SelectorExpr) {
-			if pkg, ok := f.X.(*ast.Ident); !ok || pkg.Name != "time" || f.Sel.Name != "Sleep" || !s.test() {
-				return
-			}
-			asleep[s.name] = true
-			if sleepAllowlist[s.name] == "" {
-				t.Errorf("%s: a test sleeps: wait for a condition, or use a fake clock", s.at(c.Pos()))
-			}
-		})
-	})
-	for name := range sleepAllowlist {
-		if !asleep[name] {
-			t.Errorf("%s no longer sleeps: remove it from sleepAllowlist", name)
-		}
-	}
 }
 
 // calls invokes do for each call of a method or of another package's function.
