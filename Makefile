@@ -99,21 +99,27 @@ BUF_VERSION := 1.57.2
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare bench-growth pgo mutate fuzz soak-hostile clean
-.PHONY: test-system test-system-long soak-system
+.PHONY: test-core test-system test-system-long soak-system
 .NOTPARALLEL:
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+##@ Every day
 
 build: ## build bin/gesta quickly (PGO=auto optimizes it for production)
 	@tools/build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
 
-console: ## bundle the web console into internal/server/console/dist, which is committed; needs Node
-	tools/console build
+# Some quick tests wait for timers, so more packages run at once than there are cores. If memory is the limit,
+# GOMAXPROCS also bounds the parallel tests within each package.
+RUN_QUICK = $(if $(JOB_LIMIT),GOMAXPROCS=2) $(QUICK_TEST) -p $(or $(JOB_LIMIT),$$(($(CORES) + 1)))
 
-screenshots: build ## regenerate the README's screenshot, and save every screen of the console in bin/screenshots
-	tools/console readme
-	tools/console screenshots
+test test-core: PACKAGE_TIMEOUT = 10m
+test: ## run the quick tests, without root or external servers (PKG=./internal/view ONLY=TestName selects some)
+	@echo "compiling and testing; each package is listed when it has passed"
+	@$(RUN_QUICK) $(if $(value ONLY),-run '$(value ONLY)',-short) $(or $(PKG),tier:quick)
+
+test-core: ## run the quick tests of storage, entities, expressions and SQL typing
+	@$(RUN_QUICK) -short tier:core
+
+##@ Trying Gesta
 
 demo: build ## start a node, import a sample history and query it (ARGS=--exit stops it afterwards)
 	@bin/gesta demo $(ARGS)
@@ -127,32 +133,32 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 	$(@D)/bin/pip install --quiet --no-compile --disable-pip-version-check -c sdk/python/requirements-dev.txt -r $< -e sdk/python
 	@touch $@
 
-# Some quick tests wait for timers, so more packages run at once than there are cores. If memory is the limit,
-# GOMAXPROCS also bounds the parallel tests within each package.
-test: PACKAGE_TIMEOUT = 10m
-test: ## run the quick tests, without root or external servers (PKG=./internal/view ONLY=TestName selects some)
-	@echo "compiling and testing; each package is listed when it has passed"
-	@$(if $(JOB_LIMIT),GOMAXPROCS=2) $(QUICK_TEST) -p $(or $(JOB_LIMIT),$$(($(CORES) + 1))) \
-	  $(if $(value ONLY),-run '$(value ONLY)',-short) $(or $(PKG),tier:quick)
+##@ Test tiers
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
-BACKGROUND := lint-go test-simulations test-system test-bench test-openapi
+BACKGROUND := test-simulations test-system test-bench test-openapi
 FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
 
-test-all: test ## run what CI runs: the linters and every functional test; needs root and tools/servers
+test-all: lint-go test ## run what CI runs: the linters and every functional test; needs root and tools/servers
 	@mkdir -p bin
-	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
+	@nice -n 19 tools/timed $(BACKGROUND) >bin/background.log 2>&1 & \
 	  trap 'kill $$!' INT TERM; \
-	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
+	  tools/timed $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
 LONG := test test-simulations test-system test-system-long test-integration test-packed test-chaos test-race-all \
-  test-upgrades test-sdk-matrix soak soak-system soak-hostile
+  fuzz soak soak-system soak-hostile
 
-test-long: ## run the long tier: fresh seeds, all chaos tests, the full race run, older releases; needs root and tools/servers
-	@seed=$$(date +%s); echo "TEST_SEED=$$seed RAPID_SEED=$$seed"; \
-	  TEST_LONG=1 $(MAKE) --no-print-directory --keep-going $(LONG) TEST_SEED=$$seed RAPID_SEED=$$seed \
-	    PACKAGE_TIMEOUT=60m SOAK=3m DURATION=5m
+# Eight consecutive days cover all life-cycle sequences and all fuzz targets.
+PART ?= $(shell echo $$(($$(date +%s) / 86400 % 8 + 1)))
+
+test-long: ## run the long tier: fresh seeds, all chaos tests, fuzzing, today's PART of eight; needs root and tools/servers
+	@seed=$$(date +%s); echo "TEST_SEED=$$seed RAPID_SEED=$$seed PART=$(PART)"; \
+	  TEST_LONG=1 tools/timed $(LONG) TEST_SEED=$$seed RAPID_SEED=$$seed PARTS=$(PART) RACE_SHORT=-short \
+	    PACKAGE_TIMEOUT=60m FUZZTIME=45s SOAK=3m SYSTEM_SOAK=15m DURATION=5m
+
+test-release: deploy release-test ## run the release tier: artifacts, all releases, all matrices in full; needs root and `tools/servers release`
+	@TEST_LONG=1 tools/timed test-upgrades test-sdk-matrix test-system-long test-race-all PACKAGE_TIMEOUT=60m
 
 stress: ## repeat the Go tests that changed since BASE under contention (or PACKAGES=./pkg ONLY=regexp; RUNS=20 RACE=true)
 	@$(if $(HAVE_CC),,echo "NOTE: no C compiler found; testing without the race detector" >&2)
@@ -160,47 +166,11 @@ stress: ## repeat the Go tests that changed since BASE under contention (or PACK
 	@$(TEST_ENV) TEST_LONG=1 $(if $(filter true,$(RACE)),CGO_ENABLED=1) \
 	  bin/test/stress -race=$(RACE) -runs $(RUNS) -base '$(BASE)' -run '$(ONLY)' $(PACKAGES)
 
-test-release: deploy release-test ## run the release tier: deployment files, artifacts and upgrades; needs root and `tools/servers release`
-	@$(MAKE) --no-print-directory test-upgrades
-
-test-upgrades: ## run the compatibility tests with the binaries of all releases, not only the newest
-	$(TEST) ./test/compat -older-binaries
-
-test-race: ## run the quick tests of the concurrent core under the race detector
-	$(RACE_TEST) -short -p 3 tier:race
-
-test-race-all: ## run all tests of the concurrent packages under the race detector
-	$(RACE_TEST) -p 3 tier:race-all
-
-test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
-	go test -C bench/peers -vet=all -count=1 ./internal/... ./run
-	cd bench/peers && ../../$(STATICCHECK) ./internal/... ./run
-
-test-openapi: ## check the HTTP API against its OpenAPI description
-	go test -C deploy/openapi -vet=all -count=1 ./...
-
-test-sdk: build ## run the SDKs' own tests, and the library example's; needs Python, Node, Maven and Chromium
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
-
-test-sdk-matrix: build ## run the SDK tests of all releases, Java's long tests, and the SDKs in other hosts and with other dependencies
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
-	TEST_LONG=1 $(TEST) ./test/sdk -run '^TestReleasedServers$$'
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
-	PATH="$(CURDIR)/bin:$$PATH" TEST_LONG=1 tools/sdk java test
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk python-hosts
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk adapters
-
-test-console: build ## drive the web console in a browser; needs Node and Chromium
-	tools/console test
+##@ Parts of the tiers
 
 # Tests of external servers and processes spend much of their time waiting, so more packages run at once than there are cores.
 test-integration: ## test clusters, real databases, Kafka, docs, examples and the upgrade from the newest release
 	$(TEST) -p 4 tier:integration
-
-test-packed: export TEST_PACKED = 1
-test-packed: ## run the tests of shards, retention and views with every sealed segment compressed
-	$(TEST) ./internal/shard ./internal/retention/... ./internal/view
 
 test-simulations: PACKAGE_TIMEOUT = 60m
 test-simulations: ## run the simulators of Raft groups and clusters
@@ -222,11 +192,68 @@ test-chaos: ## kill, freeze and partition real nodes, and fill their disks; need
 
 unit: test-simulations test-system test-integration test-chaos
 
+test-race: ## run the quick tests of the concurrent core under the race detector
+	$(RACE_TEST) -short -p 3 tier:race
+
+test-race-all: ## run all tests of the concurrent packages under the race detector (RACE_SHORT=-short: only views in full)
+	$(RACE_TEST) -p 3 tier:race-views
+	$(RACE_TEST) -p 3 $(RACE_SHORT) tier:race-all
+
+test-packed: export TEST_PACKED = 1
+test-packed: ## run the tests of shards, retention and views with every sealed segment compressed
+	$(TEST) ./internal/shard ./internal/retention/... ./internal/view
+
+test-upgrades: ## run the compatibility tests with the binaries of all releases, not only the newest
+	$(TEST) ./test/compat -older-binaries
+
+test-sdk: build ## run the SDKs' own tests, and the library example's; needs Python, Node, Maven and Chromium
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
+
+test-sdk-matrix: build ## run the SDK tests of all releases, Java's long tests, and the SDKs in other hosts and with other dependencies
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
+	TEST_LONG=1 $(TEST) ./test/sdk -run '^TestReleasedServers$$'
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
+	PATH="$(CURDIR)/bin:$$PATH" TEST_LONG=1 tools/sdk java test
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk python-hosts
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk adapters
+
+test-console: build ## drive the web console in a browser; needs Node and Chromium
+	tools/console test
+
+test-openapi: ## check the HTTP API against its OpenAPI description
+	go test -C deploy/openapi -vet=all -count=1 ./...
+
+test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
+	go test -C bench/peers -vet=all -count=1 ./internal/... ./run
+	cd bench/peers && ../../$(STATICCHECK) ./internal/... ./run
+
+##@ Searching for bugs
+
+fuzz: ## run every fuzz target for FUZZTIME (30s), in eight parts (PARTS='1 2' selects some)
+	@tools/fuzz $(FUZZTIME) $(PARTS)
+
+soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) each; a failure prints how to reproduce it
+	go test ./test/sim ./test/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
+	go test ./test/cdcoracle -run '^TestRandomScripts$$' -soak $(SOAK) -timeout 0 -v
+
+soak-system: ## run the whole-system test with new seeds for SOAK (1h); a failure prints its shortest scenario
+	go test -c -vet=off -o bin/test/ ./test/system
+	$(TEST_ENV) bin/test/system.test -test.run '^TestSoak$$' -test.v -soak $(or $(SYSTEM_SOAK),$(SOAK))
+
+soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
+	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
+
+mutate: ## run mutation tests: check that the simulators and the whole-system test detect injected bugs (ONLY=regexp)
+	go test ./test/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
+
+##@ Linters and generated files
+
+lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
+
 format-check:
 	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -vE '^(bin|sdk)/')); \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-
-lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
 
 lint-go: format-check $(STATICCHECK) $(PROTO_TOOLS)
 	tools/version check
@@ -247,38 +274,47 @@ lint-sdk:
 lint-console: build
 	tools/console lint
 
-deploy: ## validate the Helm chart, the image and the Compose file, and vet the servers of the benchmarks
-	go test -C deploy -vet=all -count=1 -timeout 30m ./...
-	go vet -C bench/peers ./...
-
 # Not part of any test tier: the vulnerability database changes daily, so the same code could pass and then fail.
 vulnerabilities: bin/tools/govulncheck ## run govulncheck (VULNDB=URL selects another database)
 	@if why=$$(bin/tools/govulncheck -db '$(VULNDB)' -mode query -format json example.com@v1.0.0 2>&1 >/dev/null); \
 	  then bin/tools/govulncheck -db '$(VULNDB)' ./...; \
 	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; [ -z "$$CI" ]; fi
 
-soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) each; a failure prints how to reproduce it
-	go test ./test/sim ./test/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
-	go test ./test/cdcoracle -run '^TestRandomScripts$$' -soak $(SOAK) -timeout 0 -v
-
-soak-system: ## run the whole-system test with new seeds for SOAK (1h); a failure prints its shortest scenario
-	go test -c -vet=off -o bin/test/ ./test/system
-	$(TEST_ENV) bin/test/system.test -test.run '^TestSoak$$' -test.v -soak $(SOAK)
-
-mutate: ## run mutation tests: check that the simulators and the whole-system test detect injected bugs (ONLY=regexp)
-	go test ./test/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
-
 generate: $(PROTO_TOOLS) ## generate the Go code and the SDKs' stubs from the .proto files
 	$(BUF) generate
 	PATH="$(CURDIR)/bin/tools:$$PATH" tools/sdk generate
 
-baseline: bin/tools/buf ## record a release for the compatibility tests (RELEASE=TAG)
-	$(BUF) build api --exclude-source-info -o api/baseline.binpb
-	go test -count=1 -timeout 30m ./test/compat -run '^TestRecord$$' -record '$(RELEASE)'
-	tools/sdk baseline '$(RELEASE)'
+console: ## bundle the web console into internal/server/console/dist, which is committed; needs Node
+	tools/console build
 
-soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
-	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
+screenshots: build ## regenerate the README's screenshot, and save every screen of the console in bin/screenshots
+	tools/console readme
+	tools/console screenshots
+
+##@ Benchmarks
+
+bench: build ## run the benchmark suite (ARGS=--quick for a smoke run), or Go benchmarks (BENCH=regexp COUNT=n)
+ifeq ($(BENCH),)
+	@bench/run $(ARGS)
+else
+	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./...
+endif
+
+bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
+	go build -o bin/bench/ ./bench/compare
+	@bin/bench/compare $(ARGS)
+
+bench-growth: build ## measure routine operations at two sizes, or a large installation (ARGS=-installation); needs Linux
+	go build -o bin/bench/ ./bench/growth
+	@bin/bench/growth $(ARGS)
+
+bench-console: build ## measure the console's time to the first rows, and its heap during a live tail (ARGS='--events N --seconds N')
+	tools/console bench $(ARGS)
+
+pgo: ## record the profile for profile-guided optimization from a mixed workload
+	go run ./bench/profile cmd/gesta/default.pgo
+
+##@ Releases
 
 release: ## build archives, packages, images, the chart, SDKs, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
 	tools/version check $(RELEASE_TAG)
@@ -289,31 +325,20 @@ release-test: ## install and run the release artifacts for this platform; needs 
 	go vet -C deploy/release ./...
 	go test -C deploy/release -count=1 -timeout 30m ./...
 
-bench: build ## run the benchmark suite (ARGS=--quick for a smoke run), or Go benchmarks (BENCH=regexp COUNT=n)
-ifeq ($(BENCH),)
-	@bench/run $(ARGS)
-else
-	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./...
-endif
+deploy: ## validate the Helm chart, the image and the Compose file, and vet the servers of the benchmarks
+	go test -C deploy -vet=all -count=1 -timeout 30m ./...
+	go vet -C bench/peers ./...
 
-bench-console: build ## measure the console's time to the first rows, and its heap during a live tail (ARGS='--events N --seconds N')
-	tools/console bench $(ARGS)
+baseline: bin/tools/buf ## record a release for the compatibility tests (RELEASE=TAG)
+	$(BUF) build api --exclude-source-info -o api/baseline.binpb
+	go test -count=1 -timeout 30m ./test/compat -run '^TestRecord$$' -record '$(RELEASE)'
+	tools/sdk baseline '$(RELEASE)'
 
-bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
-	go build -o bin/bench/ ./bench/compare
-	@bin/bench/compare $(ARGS)
+##@ Other
 
-bench-growth: build ## measure routine operations at two sizes, or a large installation (ARGS=-installation); needs Linux
-	go build -o bin/bench/ ./bench/growth
-	@bin/bench/growth $(ARGS)
-
-pgo: ## record the profile for profile-guided optimization from a mixed workload
-	go run ./bench/profile cmd/gesta/default.pgo
-
-fuzz: ## run every fuzz target for FUZZTIME (30s)
-	@set -e; for pkg in $$(go list -f '{{.Dir}}' ./...); do grep -qs '^func Fuzz' $$pkg/*_test.go || continue; \
-	  for f in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz'); do echo "$$pkg $$f"; \
-	    go test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg; done; done
+help: ## list the targets
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s:\n", n++ ? "\n" : "", substr($$0, 5) } \
+	  /^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 clean: ## remove build output
 	rm -rf bin dist

@@ -20,8 +20,6 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: tools/servers
       - run: make test-long
-  release-tier:
-    uses: ./.github/workflows/release-tier.yaml
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 240

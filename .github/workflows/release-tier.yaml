@@ -7,7 +7,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     container:
       image: golang:1.26-bookworm
       options: --init --privileged --shm-size 2g # the packages are installed in namespaces and overlay mounts

@@ -52,7 +52,7 @@ func (r release) binary(t *testing.T) string {
 	t.Helper()
 	testkit.Slow(t, "runs a released binary")
 	if r.name != releases[0].name && !*olderBinaries && *record == "" {
-		t.Skip("requires -older-binaries (make test-long): compiles an older release")
+		t.Skip("requires -older-binaries (make test-upgrades): compiles an older release")
 	}
 	r.requireCommit(t)
 	return testbin.Released(t, r.name)

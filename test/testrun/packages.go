@@ -59,13 +59,16 @@ func (t tier) includes(p testPackage) bool {
 	switch t {
 	case quick:
 		return r.short == t
+	case core:
+		isCore := slices.ContainsFunc(corePackages, func(pattern string) bool { return matches(pattern, p.path) })
+		return r.short == quick && isCore
 	case integration:
 		coveredByQuick := r.short == quick && !p.shortened
 		return r.full == t && p.hasTests && !coveredByQuick
-	case race:
+	case race, raceViews:
 		return r.race == t
 	case raceAll:
-		return r.race != none
+		return r.race == race || r.race == raceAll
 	}
 	return r.full == t
 }

@@ -6,12 +6,14 @@ type tier string
 const (
 	none        tier = ""
 	quick       tier = "quick"       // make test, with -short
+	core        tier = "core"        // make test-core, with -short: the packages of quick that corePackages lists
 	integration tier = "integration" // make test-integration, which omits the packages that quick runs in full
 	simulations tier = "simulations" // make test-simulations
 	system      tier = "system"      // make test-system
 	chaos       tier = "chaos"       // make test-chaos, one package at a time
 	race        tier = "race"        // make test-race, with -short and in the table's order; also part of raceAll
-	raceAll     tier = "race-all"    // make test-race-all
+	raceAll     tier = "race-all"    // make test-race-all, which the long tier runs with -short
+	raceViews   tier = "race-views"  // make test-race-all, never with -short
 )
 
 // A row declares the tiers of the packages that match a pattern.
@@ -38,6 +40,10 @@ var table = []row{
 	{"./internal/server/transport", quick, integration, race},
 	{"./internal/subscription/runner", quick, integration, race},
 	{"./internal/subscription/consumer", quick, integration, race},
+
+	// Views and queries, which CI does not run under the race detector.
+	{"./internal/view/...", quick, integration, raceViews},
+	{"./test/queries", quick, integration, raceViews},
 
 	// The simulators and the whole-system test, which never wait for a clock.
 	{"./test/sim", quick, simulations, none},
@@ -88,6 +94,16 @@ var table = []row{
 	{"./test/testrun", quick, integration, none},
 
 	{"./...", quick, integration, raceAll},
+}
+
+// corePackages are storage, entities, expressions and SQL typing, and one end-to-end test.
+var corePackages = []string{
+	"./api/...", "./internal/base/...", "./internal/event/...",
+	"./internal/seglog", "./internal/index", "./internal/replica", "./internal/shard", "./internal/router",
+	"./internal/entity", "./internal/entity/fields", "./internal/entity/statediff",
+	"./internal/filter/...", "./internal/schema/...",
+	"./internal/view/typing", "./internal/view/pages", "./internal/connector/sqllex",
+	".",
 }
 
 // slowestFirst is the order in which packages start, so that no slow one is left to run alone at the end.

@@ -18,7 +18,7 @@ func TestTiers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var inMakefile []tier
-	for _, match := range regexp.MustCompile(`(?m)^\t.* tier:(\S+)`).FindAllSubmatch(makefile, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^\t.*tier:([a-z-]+)`).FindAllSubmatch(makefile, -1) {
 		inMakefile = append(inMakefile, tier(match[1]))
 	}
 
@@ -30,16 +30,16 @@ func TestTiers(t *testing.T) {
 			t.Errorf("no make target runs all tests of %s", r.pattern)
 		}
 	}
-	for _, pattern := range slowestFirst {
+	for _, pattern := range slices.Concat(slowestFirst, corePackages) {
 		if !slices.ContainsFunc(all, func(p testPackage) bool { return matches(pattern, p.path) }) {
-			t.Errorf("%s matches no package: remove it from slowestFirst", pattern)
+			t.Errorf("%s matches no package: remove it from tiers.go", pattern)
 		}
 	}
 	for path, want := range map[string][]tier{
-		"./api/position":   {quick},
-		"./internal/shard": {integration, quick, race, raceAll},
-		"./internal/view":  {integration, quick, raceAll},
-		"./test/queries":   {integration, quick, raceAll},
+		"./api/position":   {core, quick},
+		"./internal/shard": {core, integration, quick, race, raceAll},
+		"./internal/view":  {integration, quick, raceViews},
+		"./test/queries":   {integration, quick, raceViews},
 		"./test/doctest":   {integration},
 		"./test/sim":       {quick, simulations},
 		"./test/sim/whole": {simulations},
