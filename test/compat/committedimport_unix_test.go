@@ -14,7 +14,7 @@ import (
 // the server. The captured row is omitted, and arrives with a snapshot.
 func TestCommittedImportKeepsItsRule(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasDeployments, func(t *testing.T, r release) {
+	forEachReleaseThat(t, before06(release.hasDeployments), func(t *testing.T, r release) {
 		t.Run("upgraded server", func(t *testing.T) { finishCommittedImport(t, r, current(t)) })
 		t.Run("old server", func(t *testing.T) {
 			testkit.Long(t, "repeats the import")

@@ -12,6 +12,7 @@
 //	operations.json the same for timers, actions, backups, CSV imports and the YAML fields of feature level 6
 //	level8.json     the same for views, SQL, transactions, append conditions and the YAML fields of feature level 8
 //	level9.json     the same for history, typed SQL, unique constraints, ownership, auditing and descriptors
+//	level10.json    the same for a started build, its views and the YAML fields of feature level 10
 //	metrics.json    all metrics, with their labels
 //	members.json    the JSON member names of the structs that reach disk, another node or another program
 //	literals.json   names of peer calls, error reasons, and the variables and protocols of the "gesta as" modes
@@ -27,6 +28,8 @@
 //	queries.json    the column names, column types and value types of SQL queries on that directory
 //	level9*.tar.gz  a data directory with packed segments, history, claims, an ownership and an audit log; its backup
 //	level9-*.json   a past position, and what the release returned after reopening and restoring them
+//	level10*.tar.gz a data directory with a started build's types and views, checksums and an erased owner; its backup
+//	level10-*.json  what the release returned after reopening and restoring them
 //	differences/    the release's SDK tests that "tools/sdk releases" expects to fail, and a patch for those with races
 //	sdk/            the public APIs of the Python, TypeScript and Java SDKs, which "tools/sdk api" checks
 //	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
@@ -41,7 +44,7 @@
 // mirrors on PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history
 // and cached in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with
 // -short, which compiles nothing and checks only the newest release. Each binary takes minutes to compile, so those of
-// older releases run only with -older-binaries, in "make test-long". Their recorded files are checked regardless.
+// older releases run only with -older-binaries, in "make test-upgrades". Their recorded files are checked regardless.
 //
 // TestBehavior needs no recording. It generates expressions, SQL statements, resources and HTTP handler responses from
 // the files in grammars, and passes them to the release's binary and to the current one. To correct a wrong result, add

@@ -90,7 +90,7 @@ func wantPlan(t *testing.T, plan string, mentions map[string]bool) {
 
 func TestRestoreOfErasuresWithoutCauses(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasActions, func(t *testing.T, r release) {
+	forEachReleaseThat(t, before06(release.hasActions), func(t *testing.T, r release) {
 		owners := r.hasDeployments()
 		b := newErasureBackup(t, r.binary(t), owners)
 		data, plan := b.restore(t, inProcess)
@@ -115,7 +115,7 @@ func TestRestoreOfErasuresWithoutCauses(t *testing.T) {
 
 func TestRestoreOfErasuresAlternatesWithRelease(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasDeployments, func(t *testing.T, r release) {
+	forEachReleaseThat(t, before06(release.hasDeployments), func(t *testing.T, r release) {
 		old := r.binary(t)
 		b := newErasureBackup(t, current(t), true)
 		data, plan := b.restore(t, inProcess)

@@ -31,20 +31,22 @@ func TestRecord(t *testing.T) {
 		}
 	}
 	for name, part := range map[string]func(*testing.T){
-		"api":        func(t *testing.T) { recordAPI(t, r.source(t), r.path("api")) },
-		"commands":   func(t *testing.T) { saveJSON(t, r.path("commands.json"), commands(t, r.binary(t))) },
-		"settings":   func(t *testing.T) { saveJSON(t, r.path("settings.json"), settings(t, r.binary(t), givenSettings)) },
-		"session":    session("session.json", sessionScript, newSession),
-		"resources":  session("resources.json", resourceScript, newSession),
-		"operations": session("operations.json", operationScript, newOperationSession),
-		"level8":     session("level8.json", level8Script, newOperationSession),
-		"level9":     session("level9.json", level9Script, newSession),
-		"level9data": func(t *testing.T) { recordLevel9(t, r) },
-		"views":      func(t *testing.T) { recordViews(t, r) },
-		"pending":    func(t *testing.T) { recordPending(t, r) },
-		"metrics":    func(t *testing.T) { saveJSON(t, r.path("metrics.json"), describedMetrics(t, r.source(t))) },
-		"folders":    func(t *testing.T) { recordDataDirs(t, r.binary(t), r.path("folders")) },
-		"stored":     func(t *testing.T) { recordStored(t, r) },
+		"api":         func(t *testing.T) { recordAPI(t, r.source(t), r.path("api")) },
+		"commands":    func(t *testing.T) { saveJSON(t, r.path("commands.json"), commands(t, r.binary(t))) },
+		"settings":    func(t *testing.T) { saveJSON(t, r.path("settings.json"), settings(t, r.binary(t), givenSettings)) },
+		"session":     session("session.json", sessionScript, newSession),
+		"resources":   session("resources.json", resourceScript, newSession),
+		"operations":  session("operations.json", operationScript, newOperationSession),
+		"level8":      session("level8.json", level8Script, newOperationSession),
+		"level9":      session("level9.json", level9Script, newSession),
+		"level9data":  func(t *testing.T) { recordLevel9(t, r) },
+		"level10":     session("level10.json", level10Script, newStartedSession),
+		"level10data": func(t *testing.T) { recordLevel10(t, r) },
+		"views":       func(t *testing.T) { recordViews(t, r) },
+		"pending":     func(t *testing.T) { recordPending(t, r) },
+		"metrics":     func(t *testing.T) { saveJSON(t, r.path("metrics.json"), describedMetrics(t, r.source(t))) },
+		"folders":     func(t *testing.T) { recordDataDirs(t, r.binary(t), r.path("folders")) },
+		"stored":      func(t *testing.T) { recordStored(t, r) },
 		"names": func(t *testing.T) {
 			tree := loadSource(t, r.source(t))
 			saveJSON(t, r.path("members.json"), jsonStructs(t, tree))

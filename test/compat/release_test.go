@@ -21,6 +21,7 @@ type release struct {
 
 // releases lists the recorded releases, newest first.
 var releases = []release{
+	{"4a624e5a0", meta.FeatureDeclaredTypes},
 	{"804d742c", meta.FeatureDeployments},
 	{"32ad92ea", meta.FeatureViews},
 	{"10b97c4e", meta.FeatureActions},
@@ -41,6 +42,15 @@ func (r release) hasViews() bool { return r.level >= meta.FeatureViews }
 
 // hasDeployments reports whether the release has compression, history, unique constraints, ownership and auditing.
 func (r release) hasDeployments() bool { return r.level >= meta.FeatureDeployments }
+
+// hasBuilds reports whether the release has started builds, view checksums, coverage records and the causes of erasures.
+func (r release) hasBuilds() bool { return r.level >= meta.FeatureDeclaredTypes }
+
+// before06 narrows has to the releases that lack what hasBuilds lists. A test of how 0.6 introduced one of those
+// formats needs a binary that does not know it.
+func before06(has func(release) bool) func(release) bool {
+	return func(r release) bool { return has(r) && !r.hasBuilds() }
+}
 
 func forEachRelease(t *testing.T, check func(*testing.T, release)) {
 	forEachReleaseThat(t, func(release) bool { return true }, check)

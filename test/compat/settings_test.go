@@ -38,7 +38,7 @@ var givenSettings = map[string]any{
 	"tls.peer_key": "key.pem", "initial_access": "closed", "admin_token_file": "first.token", "compat_subject": "token:shop", "secrets": ".",
 	"sqlite": "tables", "founders": "0", "http_hosts": "gesta.example.org", "metrics_private": "true", "http_client_certificates": "true",
 	"cluster_name": "shop", "timers.max_clock_jump": "2h0m0s", "timers.test_clock": "true",
-	"compress_after": "12h", "refold": "false",
+	"compress_after": "12h", "refold": "false", "erase_every": "6h",
 }
 
 // renamedSettings maps released names to the names under which the server logs those settings now.

@@ -24,7 +24,7 @@ import (
 func TestRollbackOfRecordingSource(t *testing.T) {
 	testkit.Slow(t, "starts an earlier release and an external server")
 	t.Parallel()
-	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
+	forEachReleaseThat(t, before06(release.hasResources), func(t *testing.T, r release) {
 		binary, data := r.binary(t), filepath.Join(t.TempDir(), "data")
 		server, err := servers.StartPostgres("wal_level=logical", "fsync=off")
 		servers.Require(t, err)

@@ -57,7 +57,7 @@ func TestHiddenTablesDoNotSurviveRollback(t *testing.T) {
 		"dropping a table":  {"types: [Set]", hasEntries, time.Hour},
 		"built":             {"indexes: [[revision, text]], search: [text]", "sqlite_schema where name = 'notes_search'", 0},
 	}
-	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
+	forEachReleaseThat(t, before06(release.hasViews), func(t *testing.T, r release) {
 		for name, stage := range stages {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

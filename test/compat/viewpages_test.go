@@ -129,6 +129,9 @@ func TestViewChecksumsSurviveRollback(t *testing.T) {
 	}
 	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
 		for name, stage := range stages {
+			if stage.stale && r.hasBuilds() {
+				continue // the release never deletes the checksums
+			}
 			t.Run(name, func(t *testing.T) {
 				if !stage.inCI {
 					testkit.Long(t, "starts four servers")
@@ -151,8 +154,8 @@ func TestViewChecksumsSurviveRollback(t *testing.T) {
 				must(t, err)
 
 				takeTurn(r.binary(t))
-				if _, err := os.Stat(pages.SumsPath(database)); !errors.Is(err, fs.ErrNotExist) {
-					t.Errorf("the release has kept the checksums: %v", err)
+				if _, err := os.Stat(pages.SumsPath(database)); errors.Is(err, fs.ErrNotExist) == r.hasBuilds() {
+					t.Errorf("the release must keep the checksums if and only if it maintains them: %v", err)
 				}
 				if stage.stale {
 					must(t, os.WriteFile(pages.SumsPath(database), sums, 0o600))

@@ -25,7 +25,7 @@ const (
 // The releases that this build is compared with. bench/run has their commits.
 const (
 	FirstRelease = "v0.1"
-	LastRelease  = "v0.5"
+	LastRelease  = "v0.6"
 )
 
 // SmallMemory holds the flags of a node with small caches.
