@@ -11,7 +11,7 @@
   <artifactId>bank</artifactId>
   <version>1</version>
   <properties>
-    <gesta.version>0.6.0</gesta.version>
+    <gesta.version>0.7.0</gesta.version>
   </properties>
   <dependencies>
     <dependency>

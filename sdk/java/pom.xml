@@ -32,7 +32,7 @@
     <module>spring</module>
   </modules>
   <properties>
-    <revision>0.6.0</revision>
+    <revision>0.7.0</revision>
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
