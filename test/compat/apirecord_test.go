@@ -64,7 +64,7 @@ func publicPackages(t *testing.T, source string) (public []*types.Package) {
 	imports := importer.ForCompiler(positions, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
 	for _, path := range slices.Sorted(maps.Keys(exports)) {
 		rest, ours := strings.CutPrefix(path, module)
-		if !ours || strings.HasPrefix(rest, "/internal/") || strings.HasPrefix(rest, "/test/") {
+		if !ours || strings.Contains(rest, "/internal/") || strings.HasPrefix(rest, "/test/") {
 			continue
 		}
 		p, err := imports.Import(path)
