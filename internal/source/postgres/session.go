@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -15,8 +16,12 @@ import (
 // sessionSettings override role and database defaults. They fix the text format of values and the kind of transactions,
 // disable timeouts that could end a long snapshot or wait, and make row-level security fail a snapshot instead of silently hiding rows.
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
+//
+// They are sent twice. SET applies them behind a proxy that drops startup parameters, as Neon's does. As startup
+// parameters, they make PgBouncer refuse the session (errPooler) before SET can alter a connection that it shares with
+// the application.
 var sessionSettings = map[string]string{
-	"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
+	"datestyle": "ISO, MDY", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
 	"client_encoding": "UTF8", "row_security": "off", "jit": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 	"default_transaction_read_only": "off", "default_transaction_isolation": "read committed",
@@ -50,13 +55,12 @@ func (c *Connector) connect(ctx context.Context, params map[string]string) (sess
 // connect opens a session. params holds additional run-time parameters for it.
 func connect(ctx context.Context, config *pgconn.Config, params map[string]string) (session, error) {
 	config = config.Copy()
-	if config.RuntimeParams["application_name"] == "" {
-		config.RuntimeParams["application_name"] = "gesta"
-	}
+	settings := maps.Clone(sessionSettings)
+	settings["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "gesta")
+	maps.Copy(settings, params)
 	// A time zone among these parameters would hide the database's default.
 	maps.DeleteFunc(config.RuntimeParams, func(name, _ string) bool { return strings.EqualFold(name, "timezone") })
-	maps.Copy(config.RuntimeParams, sessionSettings)
-	maps.Copy(config.RuntimeParams, params)
+	maps.Copy(config.RuntimeParams, settings)
 	if config.ConnectTimeout == 0 {
 		config.ConnectTimeout = connectTimeout
 	}
@@ -66,7 +70,7 @@ func connect(ctx context.Context, config *pgconn.Config, params map[string]strin
 		return session{}, err
 	}
 	s := session{PgConn: c, defaultZone: c.ParameterStatus("TimeZone")}
-	setup := settingsSQL + "; " + monetarySQL + "; set timezone = 'UTC'"
+	setup := setSQL(settings) + settingsSQL + "; " + monetarySQL + "; set timezone = 'UTC'"
 	if c.ParameterStatus("server_encoding") == "SQL_ASCII" {
 		// SQL_ASCII databases do no conversion, and UTF8 would fail on the first invalid byte.
 		setup += "; set client_encoding = 'SQL_ASCII'"
@@ -76,6 +80,16 @@ func connect(ctx context.Context, config *pgconn.Config, params map[string]strin
 		return session{}, err
 	}
 	return s, nil
+}
+
+// setSQL returns a SET statement, with its semicolon, for each startup parameter that is a setting.
+func setSQL(params map[string]string) (sql string) {
+	for name, value := range params {
+		if name != "replication" {
+			sql += "set " + name + " = " + literal(value) + "; "
+		}
+	}
+	return sql
 }
 
 // disconnect closes the session, waiting at most one second for the server.
