@@ -180,9 +180,11 @@ const partitionIdentitiesSQL = `select t.relname, string_agg(c.relname, ', ' ord
 // partitionIdentityNotes warns about partitions that lack their table's REPLICA IDENTITY FULL, which is not inherited,
 // and about tables whose future partitions will have no replica identity.
 func (f *feed) partitionIdentityNotes(ctx context.Context) (notes []string, err error) {
-	oids := make([]string, len(f.tables))
-	for i, t := range f.tables {
-		oids[i] = t.oid
+	var oids []string
+	for _, t := range f.tables {
+		if t.canUseFullIdentity() {
+			oids = append(oids, t.oid)
+		}
 		if t.kind == "p" && t.hasIdentity && !t.immediatePrimaryKey {
 			notes = append(notes, newPartitionWarning(t))
 		}
@@ -198,9 +200,13 @@ func (f *feed) partitionIdentityNotes(ctx context.Context) (notes []string, err 
 // source cannot prevent the failure: a partition is published as soon as it exists, and only a superuser can create
 // an event trigger that would alter it.
 func newPartitionWarning(t *table) string {
-	return "PostgreSQL will reject updates and deletes on a new partition of " + t.String() +
-		", because partitions do not inherit the replica identity. Add a primary key that is not deferrable, or run this " +
-		"in the transaction that creates or attaches each partition: alter table PARTITION replica identity full"
+	warning := "PostgreSQL will reject updates and deletes on a new partition of " + t.String() +
+		", because partitions do not inherit the replica identity. Add a primary key that is not deferrable"
+	if t.canUseFullIdentity() {
+		warning += ", or run this in the transaction that creates or attaches each partition: " +
+			"alter table PARTITION replica identity full"
+	}
+	return warning
 }
 
 // settingNotes warns about server settings that can harm the application or break the source later.

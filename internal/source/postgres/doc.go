@@ -28,7 +28,8 @@
 //   - Only committed positions are confirmed to the server, so it retains exactly the WAL that is still needed.
 //   - The connector does not block the application's writes, with one exception: if a published table loses its
 //     replica identity or gets a partition without one, PostgreSQL rejects updates and deletes until the publication
-//     is limited to inserts.
+//     is limited to inserts. From version 18 on, an identity that includes an unpublished generated column counts as
+//     none.
 //
 // # Upstream failures
 //

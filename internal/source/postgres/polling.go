@@ -101,11 +101,19 @@ func (f *feed) polledTables() (all []*table) {
 // identityWarnings returns a warning for each table whose updates and deletes are not streamed.
 func (f *feed) identityWarnings() (warnings []string) {
 	for _, t := range f.tables {
+		if t.rejectsWrites {
+			warnings = append(warnings, "updates and deletes on "+t.String()+" fail upstream because its replica identity "+
+				"includes a generated column that publication "+f.connector.publications.name+" omits ("+t.unpublishedGenerated+
+				"). Publish stored columns with publish_generated_columns = stored, or "+identityRemedy(t))
+			continue
+		}
 		if t.hasIdentity || f.connector.outbox {
 			continue
 		}
 		cause, effect := " has no primary key", "updates and deletes are not captured"
-		if t.declaredKey {
+		if t.identityIsUnpublished {
+			cause = " has no usable replica identity (it includes a generated column that is not published)"
+		} else if t.declaredKey {
 			cause = " has no usable replica identity (it is set to nothing, or the primary key is deferrable)"
 		}
 		streamed := "only its inserts are streamed"
@@ -116,18 +124,31 @@ func (f *feed) identityWarnings() (warnings []string) {
 		if f.isPolled(t) && f.server.trackCounts {
 			effect = "the whole table is read again after updates and deletes"
 		}
-		remedy := "alter table " + t.quoted() + " replica identity full"
-		if t.publishesUpdates {
-			remedy = "alter table PARTITION replica identity full, for each such partition"
-		} else if t.kind == "p" {
-			remedy += ", and the same for each partition"
-		}
-		if t.kind == "p" && !t.immediatePrimaryKey {
-			remedy += ". From then on, " + newPartitionWarning(t)
-		}
-		warnings = append(warnings, t.String()+cause+", so "+streamed+" and "+effect+". To stream all changes, run: "+remedy)
+		warnings = append(warnings, t.String()+cause+", so "+streamed+" and "+effect+". To stream all changes, "+identityRemedy(t))
 	}
 	return warnings
+}
+
+// identityRemedy returns the instructions that give a table a replica identity.
+func identityRemedy(t *table) string {
+	alter, partitions := "run: alter table "+t.quoted()+" replica identity ", ""
+	if t.kind == "p" {
+		partitions = ", and the same for each partition"
+	}
+	if !t.canUseFullIdentity() {
+		if t.immediatePrimaryKey {
+			return alter + "default" + partitions
+		}
+		return "add a primary key that is not deferrable and has no generated column, and " + alter + "default" + partitions
+	}
+	remedy := alter + "full" + partitions
+	if t.publishesUpdates {
+		remedy = "run: alter table PARTITION replica identity full, for each such partition"
+	}
+	if t.kind == "p" && !t.immediatePrimaryKey {
+		remedy += ". From then on, " + newPartitionWarning(t)
+	}
+	return remedy
 }
 
 // modifiedSQL returns a value for each table whose OID is in the JSON list $1. The value changes after an update, a

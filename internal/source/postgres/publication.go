@@ -99,15 +99,20 @@ func (p publications) statement(name string, tables []*table) string {
 // permissionError returns an error with the statement that the tables' owner must run instead.
 func (p publications) permissionError(tables []*table) error {
 	var without []string
+	identity := "or set replica identity full"
 	for _, t := range tables {
-		if !t.publishesUpdates {
-			without = append(without, t.String())
+		if t.publishesUpdates {
+			continue
+		}
+		without = append(without, t.String())
+		if !t.canUseFullIdentity() {
+			identity = "if it is missing, and set replica identity default"
 		}
 	}
 	sql := p.statement(p.name, tables)
 	if len(without) > 0 {
-		return stop("the source's role is not permitted to publish the tables. First add a primary key to %s, or set replica identity full. Then ask the "+
-			"table owner to run: %s; and configure the source with publication: %s", strings.Join(without, ", "), sql, p.name)
+		return stop("the source's role is not permitted to publish the tables. First add a primary key to %s, %s. Then ask the "+
+			"table owner to run: %s; and configure the source with publication: %s", strings.Join(without, ", "), identity, sql, p.name)
 	}
 	return stop("the source's role cannot publish the tables because it does not own them. Ask the table owner to "+
 		"run: %s; and configure the source with publication: %s", sql, p.name)

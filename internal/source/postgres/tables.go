@@ -24,8 +24,14 @@ type table struct {
 	// hasIdentity means that its updates and deletes can be published, and that they identify their rows.
 	hasIdentity  bool
 	generatedKey string // a generated column of the key, if there is one
-	rows         uint64 // an estimate
-	unsupported  error  // why it cannot be captured, if so
+	// unpublishedGenerated lists the generated columns that no replica identity may include, which rules out FULL.
+	unpublishedGenerated string
+	// identityIsUnpublished means that its replica identity, or that of a partition, includes such a column.
+	identityIsUnpublished bool
+	// rejectsWrites means that its updates and deletes fail for that reason, because the user's publication has them.
+	rejectsWrites bool
+	rows          uint64 // an estimate
+	unsupported   error  // why it cannot be captured, if so
 }
 
 func (t *table) String() string { return t.schema + "." + t.name }
@@ -36,16 +42,23 @@ func (t *table) tableName() tableName { return tableName{t.schema, t.name} }
 
 func (t *table) keyed() bool { return len(t.key) > 0 }
 
-// hasIdentitySQL is a SQL condition that is true if table c has a replica identity. Without one, a published UPDATE or
-// DELETE fails.
-const hasIdentitySQL = `(c.relreplident = 'f' or exists(select from pg_index i where i.indrelid = c.oid and i.indisvalid and i.indimmediate
-	and case c.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end))`
+// canUseFullIdentity reports whether REPLICA IDENTITY FULL would let the table's updates and deletes be published.
+func (t *table) canUseFullIdentity() bool { return t.unpublishedGenerated == "" }
+
+// isIdentityIndex is a SQL condition that is true if index i is the replica identity of table c.
+const isIdentityIndex = `case c.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end`
+
+// hasIdentitySQL is a SQL condition that is true if c, a leaf of table t, has a replica identity that publication p can
+// publish. Without one, a published UPDATE or DELETE fails.
+const hasIdentitySQL = `((c.relreplident = 'f' or exists(select from pg_index i
+		where i.indrelid = c.oid and i.indisvalid and i.indimmediate and ` + isIdentityIndex + `))
+	and not ` + identityIsUnpublishedSQL + `)`
 
 // leavesSQL is a SQL expression for the OIDs of the tables that store the rows of table t. As an array, it lets the
 // planner use an index instead of scanning the catalog for each table.
 const leavesSQL = `case when t.relkind = 'p' then array(select relid::oid from pg_partition_tree(t.oid) where isleaf) else array[t.oid] end`
 
-// allHaveIdentitySQL is a SQL condition that is true if all leaves of table t have a replica identity.
+// allHaveIdentitySQL is a SQL condition that is true if hasIdentitySQL is true for all leaves of table t.
 const allHaveIdentitySQL = `not exists(select from pg_class c where c.oid = any(` + leavesSQL + `) and not ` + hasIdentitySQL + `)`
 
 // leafOmitsKeySQL is a SQL condition that is true if the replica identity of a partition of table t is an index that
@@ -70,10 +83,14 @@ const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersisten
 	(select i.indimmediate from pg_index i where i.indrelid = t.oid and ` + isDeclaredKey + `),
 	` + keysColumn + `,
 	(select true from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped and a.attgenerated = '' limit 1),
-	(select t.relkind = 'p' and not pubviaroot from pg_publication where pubname = $2),
+	t.relkind = 'p' and not p.pubviaroot,
 	` + leafOmitsKeySQL + `,
-	(select i.indimmediate from pg_index i where i.indrelid = t.oid and i.indisprimary)
-	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
+	(select i.indimmediate from pg_index i where i.indrelid = t.oid and i.indisprimary),
+	array_to_string(` + unpublishedGeneratedSQL + `, ', '),
+	(select bool_or(` + identityIsUnpublishedSQL + `) from pg_class c where c.oid = any(` + leavesSQL + `)),
+	p.pubupdate or p.pubdelete
+	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1
+	left join pg_publication p on p.pubname = $2`
 
 // findTables looks up those of the given tables that exist.
 func (f *feed) findTables(ctx context.Context, sql session, names []tableName) (map[tableName]*table, error) {
@@ -92,6 +109,8 @@ func (f *feed) findTables(ctx context.Context, sql session, names []tableName) (
 		t.publishesUpdates = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
 		t.hasIdentity = t.publishesUpdates && row[17] != "t"
 		t.immediatePrimaryKey = row[18] == "t"
+		t.unpublishedGenerated, t.identityIsUnpublished = storedName(row[19]), row[20] == "t"
+		t.rejectsWrites = t.identityIsUnpublished && row[21] == "t" && f.connector.publications.userManaged
 		if t.key, err = f.chooseKey(t.tableName(), t.oid, row[14]); err != nil {
 			return nil, err
 		}

@@ -107,8 +107,8 @@ func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err er
 			_, err = w.sql.run(ctx, move+"; alter publication "+quoted(p.inserts())+" add table only "+name)
 		}
 		if p.userManaged || err != nil {
-			warnings = append(warnings, "updates and deletes on "+name+" fail upstream because the table is published and has no key. "+
-				"Add a primary key, or run immediately: "+move)
+			warnings = append(warnings, "updates and deletes on "+name+" fail upstream because the table is published and has no "+
+				"usable replica identity. Give it a primary key and the default replica identity, or run immediately: "+move)
 		}
 	}
 	return warnings, nil
