@@ -82,12 +82,31 @@ func (p *Postgres) create(fill func(*Postgres) error) (_ *Postgres, err error) {
 	return nil, err
 }
 
+// newestPostgres is the newest major version, which tools/servers installs in addition to the system's.
+const newestPostgres = "19"
+
+// NewestPostgres returns the value of the variable POSTGRES that selects the newest version. Pass the error to Require.
+func NewestPostgres() (version string, err error) {
+	if err := checkTier(); err != nil {
+		return "", err
+	}
+	if !exists(filepath.Join(versionPrograms(newestPostgres), "postgres")) {
+		return "", missing("PostgreSQL " + newestPostgres)
+	}
+	return newestPostgres, nil
+}
+
+// versionPrograms returns the directory in which tools/servers installs the executables of a major version.
+func versionPrograms(version string) string {
+	return filepath.Join("/usr/local/lib/postgresql", version, "bin")
+}
+
 // postgresPrograms returns the directory of the PostgreSQL executables. If the variable POSTGRES names a version, it
 // uses that version as installed by tools/servers. Otherwise it uses the newest system version, which Debian installs
 // outside PATH.
 func postgresPrograms() string {
 	if version := os.Getenv("POSTGRES"); version != "" {
-		return filepath.Join("/usr/local/lib/postgresql", version, "bin")
+		return versionPrograms(version)
 	}
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
 	if path, err := exec.LookPath("postgres"); err == nil && len(found) == 0 {
