@@ -50,7 +50,7 @@ func (f checker) check(ctx context.Context) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	notes = append(append(notes, replicas...), f.retention(ctx)...)
+	notes = append(append(notes, replicas...), f.retention()...)
 	filters, err := f.checkFilters(ctx)
 	if notes = append(notes, filters...); err != nil || f.connector.rows == nil {
 		return notes, err
@@ -179,9 +179,8 @@ func (f checker) checkReplica(ctx context.Context) (notes []string, err error) {
 }
 
 // retention warns if the server purges its binlog so soon that a stopped source could miss changes.
-func (f checker) retention(ctx context.Context) []string {
-	all, err := queryRows(ctx, f.sql, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
-	if err == nil && len(all) == 1 && all[0][0] == "" { // only RDS has this table
+func (f checker) retention() []string {
+	if f.server.rds && f.server.rdsRetention == 0 {
 		return []string{"RDS purges the binlog as soon as possible, so a stopped source will miss changes; run: " +
 			"call mysql.rds_set_configuration('binlog retention hours', 72)"}
 	}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -42,6 +43,8 @@ func TestCheck(t *testing.T) {
 			if err != nil || !strings.Contains(strings.Join(notes, ""), "rds_set_configuration") {
 				t.Error(notes, err)
 			}
+			d.expectRDSRetention(t, 2, "binlog retention is 2h")
+			d.expectRDSRetention(t, 72, "")
 			d.run("drop table mysql.rds_configuration")
 		}
 		j := d.newLog("items")
@@ -50,6 +53,21 @@ func TestCheck(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// expectRDSRetention sets the hours that RDS keeps the binlog, and compares the check's warning with a prefix.
+func (d *database) expectRDSRetention(t *testing.T, hours int, want string) {
+	d.run("update mysql.rds_configuration set value = " + strconv.Itoa(hours))
+	j := d.newLog("items")
+	notes, err := j.connector.Check(t.Context())
+	if got := strings.Join(notes, "\n"); err != nil || !strings.HasPrefix(got, want) || want == "" && got != "" {
+		t.Errorf("%d hours: got %q and %v, want %q", hours, got, err, want)
+	}
+	must(t, j.open())
+	defer j.close()
+	if got := j.feed.(*feed).server.binlogRetention(); got != time.Duration(hours)*time.Hour {
+		t.Errorf("the lag is compared with %s, want %d hours", got, hours)
+	}
 }
 
 // All nodes of a cluster run the check at the same time, while the source is running.

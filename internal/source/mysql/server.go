@@ -51,6 +51,9 @@ type server struct {
 	version         string
 	caseInsensitive bool // table names are case-insensitive
 	values          map[string]string
+	// rds is set if the user can read the configuration of Amazon RDS. rdsRetention is 0 unless that retains the binlog.
+	rds          bool
+	rdsRetention time.Duration
 	// lastSnapshot caches the result of session.snapshotPosition, for which MariaDB scans a binlog file.
 	lastSnapshot atomic.Pointer[binlogPosition]
 }
@@ -72,6 +75,10 @@ func inspectServer(ctx context.Context, db querier) (*server, error) {
 	}
 	s.version = s.values["version"]
 	s.mariadb, s.caseInsensitive = strings.Contains(s.version, "MariaDB"), s.values["lower_case_table_names"] != "0"
+	hours, err := queryRows(ctx, db, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
+	if s.rds = err == nil && len(hours) == 1; s.rds { // only RDS has this table
+		s.rdsRetention, _ = time.ParseDuration(hours[0][0] + "h") // 0 for NULL
+	}
 	return s, nil
 }
 

@@ -109,6 +109,9 @@ const xaWarningAge = time.Hour
 
 // binlogRetention returns how long the server keeps its binlog, or 0 if it never expires.
 func (s *server) binlogRetention() time.Duration {
+	if s.rdsRetention > 0 { // RDS purges by its own setting, although binlog_expire_logs_seconds may report 30 days
+		return s.rdsRetention
+	}
 	seconds, _ := strconv.ParseFloat(s.values["binlog_expire_logs_seconds"], 64)
 	if days, err := strconv.ParseFloat(s.values["expire_logs_days"], 64); err == nil && seconds == 0 {
 		seconds = days * 24 * 3600
