@@ -305,7 +305,7 @@ func withLostPosition(m *migration) {
 func withLaggingCapture(m *migration) {
 	m.admin(m.from, "sources", "pause", m.name)
 	m.changeUnseen()
-	m.expectRefusal("stop Committed")
+	m.expectRefusal("ingestable/@ will be compared")
 	m.stopCommitted("@_slot")
 	m.complete(true)
 }

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -156,6 +157,25 @@ func (m *migration) warnOfDuplicates(index uint64) {
 				in, syncable, remedy)
 		}
 	}
+}
+
+// comparisonWarnings names the ingestables whose tables Gesta will compare, for an operator who has yet to drop their
+// slots. The import neither waits nor fails, because Committed never reports that a quiet table has caught up.
+func (m *migration) comparisonWarnings() (warnings []string) {
+	for _, in := range m.state.Catalog.of(document.KindIngestable) {
+		c := m.state.Captures[in.ID]
+		if c == nil || m.excludes(in) || c.Streaming && c.CaughtUp {
+			continue
+		}
+		verb := "will"
+		if c.Streaming && c.KeptUp { // unless its last changes match those in the binlog
+			verb = "may"
+		}
+		warnings = append(warnings, fmt.Sprintf("warning: the tables of %s %s be compared with the imported rows, because "+
+			"Committed is not known to have caught up. That loses the order and the intermediate values of any changes that "+
+			"Committed has not captured; keep the writers of these tables stopped until the import is complete", in, verb))
+	}
+	return warnings
 }
 
 // types returns the IDs of an ingestable's types.

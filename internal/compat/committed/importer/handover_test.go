@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/compat/committed"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 )
 
@@ -55,11 +56,38 @@ func TestBacklogDoesNotFailVerification(t *testing.T) {
 			if report.Stage != StageDetached || warns == c.drains || c.drains && report.Commits != 6 {
 				t.Fatalf("%+v: got %v and the report %+v", c, err, report)
 			}
+			if named := strings.Contains(fmt.Sprint(report.Notes), "ingestable/fees will be compared"); named == c.drains {
+				t.Errorf("%+v: a comparison is announced: %v, want %v", c, named, !c.drains)
+			}
 			m := migration{Options: f.Options}
 			must(t, m.loadState())
 			if got := m.state.Captures["fees"].CaptureProgress; got.CaughtUp != c.drains {
 				t.Errorf("%+v: the recorded progress is %+v", c, got)
 			}
 		})
+	}
+}
+
+func TestComparisonsAreAnnounced(t *testing.T) {
+	type progress = committed.CaptureProgress
+	fees := config{Kind: document.KindIngestable, ID: "fees"}
+	for name, c := range map[string]struct {
+		capture
+		excluded []string
+		want     string
+	}{
+		"caught up":     {capture: capture{Fixed: true, CaptureProgress: progress{Streaming: true, CaughtUp: true}}},
+		"excluded":      {excluded: []string{"ingestable/fees"}},
+		"no position":   {want: "will be compared"},
+		"in a snapshot": {capture: capture{Fixed: true, CaptureProgress: progress{CaughtUp: true}}, want: "will be compared"},
+		"lagging":       {capture: capture{Fixed: true, CaptureProgress: progress{Streaming: true}}, want: "will be compared"},
+		"busy":          {capture: capture{Fixed: true, CaptureProgress: progress{Streaming: true, KeptUp: true}}, want: "may be compared"},
+	} {
+		m := migration{Options: Options{ExcludedDocuments: c.excluded}}
+		m.state = state{Catalog: catalog{fees}, Captures: map[string]*capture{"fees": &c.capture}}
+		got := strings.Join(m.comparisonWarnings(), "\n")
+		if !strings.Contains(got, c.want) || strings.Contains(got, "writers") != (c.want != "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }

@@ -90,7 +90,11 @@ func (m *migration) abortHandovers(ctx context.Context) error {
 func Run(ctx context.Context, o Options) (Report, error) {
 	m := &migration{Options: o, spools: map[string]*spool{}, receiver: &receiver{}}
 	err := m.inWorkDir(func() error { return m.run(ctx) })
-	return m.state.Report, err
+	report := m.state.Report
+	if report.Stage == StageDetached { // these are not stored, because they no longer apply to the final report
+		report.Notes = append(report.Notes, m.comparisonWarnings()...)
+	}
+	return report, err
 }
 
 func (m *migration) run(ctx context.Context) error {
