@@ -84,7 +84,7 @@ func (p *eventPrinter) columns() []display.Column {
 	if p.commitEnds {
 		columns = append(columns, display.Column{Title: "commit"})
 	}
-	columns = append(columns, display.Column{Title: "time"}, display.Column{Title: "type", Min: 8})
+	columns = append(columns, display.Column{Title: "recorded"}, display.Column{Title: "type", Min: 8})
 	if p.withCaller {
 		columns = append(columns, display.Column{Title: "caller", Min: 24})
 	}
