@@ -32,6 +32,9 @@ create table flags (id int primary key, doc jsonb);
 insert into flags values
 	(1, '{"ones": true, "zeros": 0, "bools": true, "ints": 1, "apart": true, "strings": "a\"b"}'),
 	(2, '{"ones": 1, "zeros": false, "bools": false, "ints": 0, "apart": 0, "strings": null}');
+create table stays (id int primary key, arrived date, departed date, visits date[]);
+insert into stays values
+	(1, '2023-12-30', '2024-03-02', '{2024-01-05}'), (2, '2026-01-10', null, '{}'), (3, '1582-10-01', '0001-01-01', '{}');
 create table modes (mode char(9) primary key, name text);
 insert into modes values ('air', 'Air'), ('sea', 'Sea');
 create table settings (id int primary key, key text, revision int, rowid int, valid_to date);
@@ -49,7 +52,7 @@ func TestCapturedColumns(t *testing.T) {
 	c.exec(wordsRows)
 	c.exec(amountsTable)
 	c.exec(amountsRows)
-	notes := c.follow("parcels", "modes", "settings", "rates", "gauges", "flags", "words", "amounts")
+	notes := c.follow("parcels", "modes", "settings", "rates", "gauges", "flags", "stays", "words", "amounts")
 	if n := strings.Count(strings.Join(notes, "\n"), "SQLite's dialect"); n != 1 {
 		t.Errorf("%d notes mention the dialect, want 1: %q", n, notes)
 	}
@@ -57,6 +60,7 @@ func TestCapturedColumns(t *testing.T) {
 	c.apply("{kind: view, name: trips, topic: trips, columns: {day: data.day}}")
 	c.checkConditions()
 	c.checkAlternatives()
+	c.checkDateDifferences()
 	c.checkDialect()
 	c.checkScales()
 	c.checkUntypedArithmetic()
@@ -194,10 +198,37 @@ func (c *capture) checkAdvice(statement, advice, alternative string) {
 	c.agree(client.Query{SQL: "select " + alternative, Typed: true}, "select "+statement)
 }
 
+func (c *capture) checkDateDifferences() {
+	for _, statement := range []string{
+		"select departed - arrived, (departed - arrived) / 7, coalesce(departed, arrived) - arrived from stays order by id",
+		"select max(arrived) - min(arrived), avg(departed - arrived), sum(departed - arrived) * 0.35 from stays",
+		"select arrived - lag(arrived) over (order by id) from stays order by id",
+		"select id from stays where departed - arrived > 30 and departed - arrived < '64'",
+		"select sent - a from (select id, arrived as a from stays) s join parcels using (id) order by id",
+	} {
+		c.agree(client.Query{SQL: statement, Typed: true}, statement)
+	}
+	c.agree(client.Query{SQL: "select (visits ->> 0) - arrived from stays order by id", Typed: true},
+		"select visits[1] - arrived from stays order by id")
+	for _, test := range []struct {
+		query client.Query
+		want  string
+	}{
+		{client.Query{SQL: "select departed - arrived from stays where id = 1"}, "1"},
+		{client.Query{SQL: "select departed + arrived from stays where id = 1", Typed: true}, "4047"},
+		{client.Query{SQL: "select due - sent from parcels where id < 3 order by id", Typed: true}, "60;<nil>"}, // infinity
+	} {
+		result := c.run(test.query)
+		if got := format(result.Rows); got != test.want || !slices.Contains(result.WarningCodes, "source_type") {
+			c.t.Errorf("%s: got %s with %q, want %s with source_type", test.query.SQL, got, result.WarningCodes, test.want)
+		}
+	}
+}
+
 func (c *capture) checkAlternatives() {
 	const first = " from parcels where id = 1"
 	for _, test := range []struct{ statement, advice, alternative string }{
-		{"max(sent) - min(sent) from parcels", "julianday(a)", "julianday(max(sent)) - julianday(min(sent)) from parcels"},
+		{"sent - '2026-01-01'" + first, "julianday(a)", "julianday(sent) - julianday('2026-01-01')" + first},
 		{"date(due)" + first, "infinity", "date(cast(due as text))" + first},
 		{"sent + 30" + first, "date(x, '+30 days')", "date(sent, '+30 days')" + first},
 		{"sent = '2026-01-10 12:00'" + first, "a date such as", "sent = '2026-01-10'" + first},

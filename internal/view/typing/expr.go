@@ -204,13 +204,20 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 
 // compute implements arithmetic, except for the scale.
 func (r *rewriter) compute(e ast.Expr, operator string, x, y value) value {
+	if operator == "-" && r.Typed && x.isPostgresDate() && y.isPostgresDate() {
+		for _, v := range []value{x, y} {
+			if !v.sourceType.understands(opDate) { // the column has held a date such as infinity, which yields NULL
+				r.use(opArithmetic, v)
+			}
+		}
+		return r.daysBetween(e, x, y)
+	}
 	r.use(opArithmetic, x, y)
 	r.checkTimeKinds(x, y)
 	subtractsDates := operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate()
 	switch {
 	case subtractsDates && r.Typed:
-		days := r.compose(e, traits{}, x.julianDay(), y.julianDay())
-		return days.replace(Integer, "(+cast("+days.sql+" as integer))") // the plus removes the affinity
+		return r.daysBetween(e, x, y)
 	case subtractsDates: // SQLite's idiom for an age in years, on which existing programs may rely
 		r.result.SubtractsYears = true
 	default:
@@ -269,6 +276,17 @@ func (v value) isDate() bool {
 	text, _ := v.stringLiteral()
 	_, err := time.Parse(time.DateOnly, text)
 	return v.typ == dateText || err == nil
+}
+
+// isPostgresDate reports whether v is a date from a captured table of PostgreSQL. In coalesce(paid, now()), it is a time.
+func (v value) isPostgresDate() bool {
+	return v.sourceType.isDate() && v.inPostgres && !v.typ.isTime() && v.lost == opNone
+}
+
+// daysBetween returns e, which subtracts the date y from the date x, as a number of days.
+func (r *rewriter) daysBetween(e ast.Expr, x, y value) value {
+	days := r.compose(e, traits{}, x.julianDay(), y.julianDay())
+	return days.replace(Integer, "(+cast("+days.sql+" as integer))") // the plus removes the affinity
 }
 
 func (v value) julianDay() value { return v.replace(Real, "julianday("+v.sql+")") }
