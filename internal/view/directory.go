@@ -163,7 +163,7 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		}
 	}
 	for _, t := range tables { // earlier releases lacked the text columns, and results do not depend on them
-		if err := t.loadTextColumns(f); err != nil {
+		if err := errors.Join(t.loadTextColumns(f), t.loadTextNotations(f)); err != nil {
 			o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
 		}
 	}

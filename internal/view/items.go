@@ -29,7 +29,7 @@ func (t *table) replaceItems(f *file, versions *versionWriter, c *change) error 
 	}
 	indexes := slices.Sorted(maps.Keys(changed))
 	for _, index := range indexes {
-		t.observeNumbers(changed[index])
+		t.observeValues(changed[index])
 		if err := f.exec(t.upsert(""), changed[index]...); err != nil {
 			return err
 		}

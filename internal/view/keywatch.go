@@ -32,7 +32,7 @@ type watchedTable struct {
 	// keyed counts those of table.changes that have affected only the keys that they list.
 	keyed uint64
 	// valueKinds is the last result of table.valueKinds.
-	valueKinds [3]int
+	valueKinds [4]int
 	// The remaining fields are what notifyKeyWatches has last seen.
 	changes, unkeyed uint64
 	warnings         []Warning
@@ -81,9 +81,13 @@ func (ws *keyWatches) record(u *update) {
 }
 
 // valueKinds changes when a column without a type receives a new kind of value, which affects comparisons in all rows.
-func (t *table) valueKinds() [3]int {
+func (t *table) valueKinds() [4]int {
 	withInt64, withText := t.int64Columns()
-	return [3]int{len(t.textColumns()), len(withInt64), len(withText)}
+	notations := 0
+	for _, held := range t.textNotations() {
+		notations += int(held) // the sum grows with each new one
+	}
+	return [4]int{len(t.textColumns()), len(withInt64), len(withText), notations}
 }
 
 // notifyKeyWatches wakes all live queries by key if more than single keys has changed since the last call. The caller

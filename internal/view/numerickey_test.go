@@ -43,7 +43,7 @@ func TestTextColumnsSurviveRestartsAndUpgrades(t *testing.T) {
 		c.put("t", "1", "Set", `{"a": "1", "b": 1}`)
 		c.put("t", "2", "Set", `{"b": "2"}`)
 		n.want("v", "select count(*) from v", "2")
-		const asEarlierRelease = `update "@tables" set progress = json_remove(progress, '$.text_columns')`
+		const asEarlierRelease = `update "@tables" set progress = json_remove(progress, '$.text_columns', '$.text_notations')`
 		for _, change := range []string{"select 1", asEarlierRelease, "select 1"} {
 			path := n.store.Catalog().Path
 			n.Crash()
@@ -53,7 +53,11 @@ func TestTextColumnsSurviveRestartsAndUpgrades(t *testing.T) {
 			n.Start()
 			n.want("v", "select count(*) from v", "2")
 			v := n.store.Catalog().Tables["v"]
+			notations := map[string]sqlite.Notations{"text": sqlite.AsNumeral, "mixed": sqlite.AsNumber | sqlite.AsNumeral}
 			for i, column := range v.Columns {
+				if got, want := v.Notations(i), notations[column.Name]; got != want {
+					t.Errorf("after %s, %s has the notations %03b, want %03b", change, column.Name, got, want)
+				}
 				if got := v.HasOnlyText(i); got != (column.Name == "text") {
 					t.Errorf("after %s, HasOnlyText is %t for %s", change, got, column.Name)
 				}

@@ -32,6 +32,8 @@ type table struct {
 	building atomic.Pointer[float64]
 	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
 	onlyText []atomic.Bool
+	// heldText is parallel to plan.columns, and has the sqlite.Notations of their text; see Table.Notations.
+	heldText []atomic.Uint32
 	// newestLayout is what the runner of a captured view has last read about the source's table.
 	newestLayout atomic.Pointer[layout]
 	// coverage is that of the shard to which a source writes the captured table. It is nil for other views.
@@ -148,6 +150,8 @@ type progress struct {
 	Errors int64 `json:"errors"`
 	// TextColumns is the stored form of table.onlyText. It is nil if an earlier release has written the table.
 	TextColumns []int `json:"text_columns"`
+	// TextNotations is the stored form of table.heldText. Release 0.6 drops it.
+	TextNotations []sqlite.Notations `json:"text_notations,omitempty"`
 	// Corrected is set unless an earlier release has written the table, which drops the field; see table.hasLegacyRows.
 	Corrected bool `json:"corrected,omitempty"`
 	// Int64Text is like Corrected, but release 0.5 drops it too; see table.lacksInt64Text.
@@ -218,6 +222,7 @@ func newTable(o *Options, id int64, d definition) (*table, error) {
 	if p.captured && len(t.shards) > 0 {
 		t.coverage = o.Coverage.Shard(t.shards[0])
 	}
+	t.heldText = make([]atomic.Uint32, len(p.columns))
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {
 		t.onlyText[i].Store(c.Type == "")

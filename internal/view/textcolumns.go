@@ -27,11 +27,13 @@ func (t *table) textColumns() []int {
 	return columns
 }
 
-// observeNumbers must be called for each row before it is written.
-func (t *table) observeNumbers(row []any) {
+// observeValues must be called for each row before it is written.
+func (t *table) observeValues(row []any) {
 	for i, v := range row {
-		switch v.(type) {
-		case nil, string:
+		switch v := v.(type) {
+		case nil:
+		case string:
+			t.observeText(i, v)
 		default:
 			if t.onlyText[i].Load() {
 				t.onlyText[i].Store(false)

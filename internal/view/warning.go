@@ -30,6 +30,7 @@ const (
 // The warnings about a statement.
 const (
 	WarnMismatchedComparison WarningCode = "mismatched_comparison"
+	WarnSuspiciousComparison WarningCode = "suspicious_comparison"
 	WarnNonNumericOperand    WarningCode = "non_numeric_operand"
 	WarnMisreadExpression    WarningCode = "misread_expression"
 	WarnLocalTime            WarningCode = "local_time"

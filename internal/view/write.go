@@ -147,6 +147,7 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	}
 	u.applyTo(&p, shard)
 	p.TextColumns = t.textColumns()
+	p.TextNotations = t.textNotations()
 	p.Dates = t.plan.heldDates()
 	p.Int64Columns, p.StateTextColumns = t.int64Columns()
 	encoded, err := json.Marshal(p)
@@ -178,7 +179,7 @@ func (t *table) writeChanges(f *file, shard uint32, changes []change, mustYield 
 			}
 		}
 		for _, row := range c.rows {
-			t.observeNumbers(row)
+			t.observeValues(row)
 			if err := f.exec(t.upsert(c.missing), row...); err != nil {
 				return err
 			}

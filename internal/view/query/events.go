@@ -201,9 +201,12 @@ func (c *cursor) decodedColumn(i int, r sqlite.Result) {
 	e := &c.event
 	switch i {
 	case timeColumn:
-		if !e.Time.IsZero() {
-			c.setTime(r, e.Time)
+		if e.Time.IsZero() {
+			c.x.events.sawNullTime = true
+			return
 		}
+		c.x.events.sawTime = true
+		c.setTime(r, e.Time)
 	case sourceColumn:
 		r.Text(e.Source)
 	case contentTypeColumn:

@@ -309,5 +309,6 @@ func (x *execution) warnings() (warnings []view.Warning) {
 	}
 	warnings = append(warnings, x.statement.warnings...)
 	warnings = append(warnings, x.failedChecks()...)
+	warnings = append(warnings, x.suspiciousComparisons()...)
 	return append(warnings, x.events.warnings()...)
 }

@@ -35,6 +35,8 @@ type eventSource struct {
 	openReads int
 
 	unmigrated, unconverted failures
+	// sawTime and sawNullTime describe the values that the column time has returned.
+	sawTime, sawNullTime bool
 }
 
 type failures struct {

@@ -43,6 +43,8 @@ type statement struct {
 	joinsNaturally bool
 	// selectsAnyVersionTime is that of typing.Statement.
 	selectsAnyVersionTime bool
+	// needsEventTime means that the statement compares or sorts by events.time, and does not test it for NULL.
+	needsEventTime bool
 	// dependsOnUse means that the choice of a started view, or the permission to read it, depends on the running builds.
 	dependsOnUse bool
 	// embedsParameter means that sql depends on the value of a parameter, so the statement is not cached.
@@ -63,12 +65,13 @@ type viewColumn struct {
 	table                           *view.Table
 	index                           int
 	onlyText, hasInt64, onlyNumbers bool
+	notations                       sqlite.Notations
 }
 
 // viewColumnOf returns the kinds of values that a column has held so far.
 func viewColumnOf(t *view.Table, index int) viewColumn {
 	hasInt64, onlyNumbers := t.HasInt64(index)
-	return viewColumn{t, index, t.HasOnlyText(index), hasInt64, onlyNumbers}
+	return viewColumn{t, index, t.HasOnlyText(index), hasInt64, onlyNumbers, t.Notations(index)}
 }
 
 // isOutdated reports whether the statement must be compiled again, because a column has a new type or kind of value.
@@ -91,12 +94,13 @@ type statementKey struct {
 	restricted bool
 }
 
-// appendSignature appends the names and types of the parameters, and whether they are 0.
+// appendSignature appends the names, types and notations of the parameters, and whether they are 0.
 func appendSignature(b []byte, params []*gestav1.Parameter) []byte {
 	for _, p := range params {
 		b = binary.AppendUvarint(b, uint64(len(p.GetName())))
 		b = append(b, p.GetName()...)
 		b = append(b, byte(parameterType(p.GetValue())))
+		b = append(b, byte(parameterNotation(p.GetValue())))
 		b = strconv.AppendBool(b, isZero(p.GetValue()))
 	}
 	return b

@@ -17,6 +17,7 @@ func TestEveryWarningHasAStrictOutcome(t *testing.T) {
 		"row_errors": false, "skipped_events": false, "missing_field": false, "mixed_state_versions": false,
 		"stale_snapshots": false, "unmigrated_events": false, "unconverted_data": false, "misread_expression": false,
 		"local_time": false, "unindexed_join": false, "untyped_statement": false, "source_type": false,
+		"suspicious_comparison": false,
 	}
 	source, err := os.ReadFile("../warning.go")
 	if err != nil {

@@ -36,6 +36,9 @@ func (x *execution) addTypes() error {
 	if err != nil {
 		return err
 	}
+	for _, v := range values {
+		options.Notations = append(options.Notations, parameterNotation(v))
+	}
 	options.ParameterText = func(number int) string {
 		s.embedsParameter = true
 		if number < 1 || number > len(values) {
@@ -99,6 +102,10 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 	for _, reason := range edited.Misread {
 		s.warn(view.WarnMisreadExpression, reason)
 	}
+	for _, reason := range edited.Suspicious {
+		s.warn(view.WarnSuspiciousComparison, reason)
+	}
+	s.needsEventTime = edited.ComparesEventTime && !edited.TestsEventTime
 	if edited.ComparesDateWithNumber {
 		s.warn(view.WarnMisreadExpression, "cast(x as date) returns a date such as '2026-03-01', but is compared with a "+
 			"number; compare it with a date, or write cast(x as integer) for the year")
@@ -155,6 +162,7 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 				columns[i].OnlyText = assumed.onlyText
 				columns[i].HasInt64 = assumed.hasInt64
 				columns[i].OnlyNumbers = assumed.onlyNumbers
+				columns[i].Notations = assumed.notations
 			}
 		}
 		return columns, nil
@@ -167,6 +175,7 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 			}
 			add(c.Name, c.Type, c.Name == "key", typing.TextKey)
 			columns[len(columns)-1].Hidden = c.Hidden
+			columns[len(columns)-1].IsEventTime = c.Name == eventColumns[timeColumn].Name
 		}
 		return columns, nil
 	}
@@ -183,7 +192,9 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 	}
 	for i, c := range stmt.Columns() {
 		add(c.Name, c.Type, false, key)
-		columns[i].HasInt64 = x.searchesInt64(name, c.Name)
+		assumed := x.assumeSearched(name, c.Name)
+		columns[i].HasInt64 = assumed.hasInt64
+		columns[i].Notations = assumed.notations
 	}
 	for _, name := range hidden {
 		columns = append(columns, typing.TableColumn{Name: name, Hidden: true, OnlyText: name != "rank"})
@@ -198,14 +209,17 @@ func (x *execution) assume(t *view.Table, column int) viewColumn {
 	return assumed
 }
 
-// searchesInt64 reports whether a column of a full-text table has held a 64-bit integer of a Protobuf state.
-func (x *execution) searchesInt64(table, column string) bool {
+// assumeSearched is like assume, for a column of a full-text table. It returns the zero value for any other column.
+func (x *execution) assumeSearched(table, column string) viewColumn {
 	t := x.scope.Table(strings.TrimSuffix(table, "_search"))
 	if t == nil {
-		return false
+		return viewColumn{}
 	}
 	i := slices.IndexFunc(t.Columns, func(c view.Column) bool { return c.Name == column })
-	return i >= 0 && x.assume(t, i).hasInt64
+	if i < 0 {
+		return viewColumn{}
+	}
+	return x.assume(t, i)
 }
 
 func parameterType(v *gestav1.Value) typing.Type {

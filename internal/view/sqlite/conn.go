@@ -67,6 +67,7 @@ type Conn struct {
 	// failedChecks has a bit for each number; see FailedCheck.
 	failedChecks uint64
 	members      memberChecks
+	notations    Notations // see FoundNotations
 	zones        map[string]*time.Location
 	times        timeOrder
 	compiling    compileLimit

@@ -64,6 +64,7 @@ var functions = [...]function{
 	{InternalPrefix + "check_range_key", 1, checkRangeKey, false},
 	{InternalPrefix + "check_length", 3, checkLength, false},
 	{InternalPrefix + "check_like", 4, checkLike, false},
+	{InternalPrefix + "check_notation", 2, checkNotation, false},
 	{InternalPrefix + "check_not_null", 2, checkNotNull, true},
 	{InternalPrefix + "check_replacement", 3, checkReplacement, true},
 	{InternalPrefix + "float_quotient", 2, divideAsFloats, false},

@@ -120,6 +120,7 @@ func (s *Stmt) Step() (bool, error) {
 		s.c.misread = ""
 		s.c.failedChecks = 0
 		s.c.members = memberChecks{}
+		s.c.notations = 0
 		s.c.planWithParameters(false) // the first step may compile the statement again
 	}
 	rc := lib.Xsqlite3_step(s.c.tls, s.p)

@@ -113,8 +113,11 @@ func parseDecimal(s string) (d decimal, ok bool) {
 		d.fraction, s = cutDigits(s[1:])
 	}
 	if s != "" {
+		if s[0] != 'e' && s[0] != 'E' {
+			return d, false
+		}
 		var err error
-		if d.exponent, err = strconv.Atoi(s[1:]); err != nil || s[0] != 'e' && s[0] != 'E' {
+		if d.exponent, err = strconv.Atoi(s[1:]); err != nil {
 			return d, false
 		}
 	}

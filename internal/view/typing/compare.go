@@ -263,6 +263,7 @@ func (r *rewriter) compareFields(operator string, rows ...row) []value {
 			r.compareSources(threeWay, values)
 		}
 		compare(values, isEquality(operator))
+		r.checkNotations(values, isEquality(operator))
 		if operator == "in" && len(rows[0].fields) > 1 {
 			collateOnRight(rows[0].fields[field], values)
 		}

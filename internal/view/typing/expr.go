@@ -54,7 +54,7 @@ func (r *rewriter) infer(e ast.Expr, s *scope) value {
 	case *ast.InExpr:
 		return r.in(e, s)
 	case *ast.NullCheckExpr:
-		return r.compose(e, condition, r.expr(e.X, s))
+		return r.compose(e, condition, r.testedForNull(e.X, s))
 	case *ast.LikeExpr:
 		return r.like(e, s)
 	case *ast.CaseExpr:
@@ -129,6 +129,7 @@ func (r *rewriter) literal(e *ast.Literal) value {
 	v := r.compose(e, traits{typ: literalTypes[e.Kind]})
 	v.literal = e
 	v.supplied = true
+	v.given = literalNotation(e)
 	v.timeKind = literalTimeKinds[e.Kind]
 	written := strings.ReplaceAll(e.Raw, "_", "")
 	if digits, ok := sqlite.Decimal(written); ok {
@@ -158,7 +159,9 @@ func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 		return v
 	}
 	zero := value{traits: traits{typ: Integer}, exact: "0"}
-	return r.arithmetic(e, "-", zero, x)
+	v := r.arithmetic(e, "-", zero, x)
+	v.given = x.given & sqlite.AsNumber // -5 is not a literal in the grammar
+	return v
 }
 
 func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
@@ -304,9 +307,16 @@ func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
 	case "true", "false":
 		return r.compose(e, condition, r.predicate(e.X, s))
 	case "null":
-		return r.compose(e, condition, r.expr(e.X, s).plain())
+		return r.compose(e, condition, r.testedForNull(e.X, s).plain())
 	}
 	return r.comparison(e, s, negated("is", e.Not != e.Distinct), r.rows(s, e.X, e.Y)...)
+}
+
+// testedForNull edits the operand of a test for NULL.
+func (r *rewriter) testedForNull(e ast.Expr, s *scope) value {
+	v := r.expr(e, s)
+	r.result.TestsEventTime = r.result.TestsEventTime || v.isEventTime
+	return v
 }
 
 func (r *rewriter) caseExpr(e *ast.CaseExpr, s *scope) value {

@@ -58,6 +58,7 @@ func (r *rewriter) extracted(v value, document, path, format string) value {
 		v.sql = fmt.Sprintf(format, checked)
 	}
 	r.checkNull(v)
+	v.isExtracted = true
 	return v
 }
 
@@ -105,6 +106,7 @@ func (r *rewriter) traceItems(src *source, s *scope) {
 	for _, c := range src.columns {
 		if c.isItem() {
 			c.origin = items
+			c.given = r.parameterNotation(src.ref.Args[0])
 		}
 	}
 }

@@ -194,6 +194,8 @@ func (r *rewriter) joinByName(ref *ast.TableRef, left, right []*source) []edit {
 		r.checkJoinByName(ref, p[0].unqualified(), p[1].unqualified())
 		if explicit {
 			terms = append(terms, r.equate(ref, p[0], p[1], f))
+		} else {
+			r.checkNotations([]value{p[0].unqualified(), p[1].unqualified()}, true)
 		}
 	}
 	if !explicit {
@@ -247,6 +249,7 @@ func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) str
 	r.checkDateCast(operands)
 	r.compareSources("=", operands)
 	compare(operands, true)
+	r.checkNotations(operands, true)
 	return operands[0].sql + " = " + operands[1].sql
 }
 

@@ -164,6 +164,9 @@ func (r *rewriter) differs(message string) {
 func (r *rewriter) use(op operation, values ...value) {
 	for _, v := range values {
 		r.useMember(op, v)
+		if v.isEventTime && slices.Contains([]operation{opMatch, opRange, opSort, opLike, opDate}, op) {
+			r.result.ComparesEventTime = true
+		}
 		switch {
 		case v.sourceType.understands(op) && v.lost&op == 0:
 		case op == opDate && !v.sourceType.isDate():

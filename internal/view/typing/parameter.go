@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 func (r *rewriter) parameter(e *ast.BindParam) value {
@@ -27,6 +29,15 @@ func (r *rewriter) parameter(e *ast.BindParam) value {
 			v = castParameter(v, target)
 			v.timeKind = kind
 			v.supplied = true
+		}
+	}
+	switch {
+	case v.typ == Integer, v.typ == Real:
+		v.given = sqlite.AsNumber
+	case v.typ == Text:
+		v.given = r.parameterNotation(e)
+		if v.given == sqlite.AsNumber { // as in $1::text
+			v.given = sqlite.AsNumeral
 		}
 	}
 	return v

@@ -138,7 +138,10 @@ func (r *rewriter) reference(e ast.Expr, s *scope) value {
 	case c != nil && c.source.replaced:
 		return c.value(r.replacedColumn(e, c))
 	case c != nil:
-		return r.extractedItem(c.value(written), written.span)
+		v := r.extractedItem(c.value(written), written.span)
+		// A check would keep a join or a correlated subquery from searching the column by an automatic index.
+		v.isExtracted = v.isExtracted && len(s.sources) == 1 && s.outer == nil
+		return v
 	case alias != nil:
 		v := *alias
 		v.span = written.span
@@ -175,6 +178,10 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 		}
 		t.hasInt64 = c.HasInt64
 		t.onlyNumbers = c.OnlyNumbers
+		t.isEventTime = c.IsEventTime
+		if c.Type == Unknown && c.Notations != 0 && !c.HasInt64 { // such integers do equal their text
+			t.notation = notation{held: c.Notations, heldBy: src.name + "." + c.Name}
+		}
 		if from := c.Captured; from != (Captured{}) {
 			t.origin = origin{sourceType: from.Type, label: src.name + "." + c.Name, hides: from.Hides, builtin: from.Builtin}
 			t.inPostgres = from.Type != nil && !from.InMySQL

@@ -111,6 +111,11 @@ func (r *rewriter) checkDuplicates(q *ast.SelectStmt, cores []*core) {
 			}
 		}
 	}
+	for i, op := range q.Ops {
+		if op.Op != "UNION" {
+			r.checkSetNotations(cores[i], cores[i+1])
+		}
+	}
 	if isSet {
 		for i, o := range cores[0].outputs {
 			r.use(opEquality, o.value)
@@ -204,6 +209,9 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 			col.traits = convert(values, commonType(values))
 			col.affinity = every(values, func(v value) bool { return v.affinity })
 			col.onlyText = every(values, func(v value) bool { return v.onlyText || v.typ == Text || v.typ == Null })
+		}
+		if len(cores) > 1 && col.typ == Unknown {
+			col.notation = commonNotation(values)
 		}
 		common.keepsFraction = common.keepsFraction || (col.typ == number && anyIs(values, Real))
 		col.origin = common

@@ -25,6 +25,7 @@ import (
 	"github.com/sqlc-dev/meyer/parser"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // Options describes the context of a statement.
@@ -37,6 +38,8 @@ type Options struct {
 	Parameters []Type
 	// Zeros reports for each parameter whether its value is 0.
 	Zeros []bool
+	// Notations has the notation of each parameter, or of its items if it is a JSON array.
+	Notations []sqlite.Notations
 	// ParameterText, if not nil, returns the value of a parameter, counting from 1. After a call, the edited statement is
 	// valid only for that value.
 	ParameterText func(number int) string
@@ -61,6 +64,10 @@ type TableColumn struct {
 	HasInt64 bool
 	// OnlyNumbers means that such a column has no text.
 	OnlyNumbers bool
+	// Notations describes the values that a column of the type Unknown has held. It affects only warnings.
+	Notations sqlite.Notations
+	// IsEventTime is set for events.time, which is NULL unless the producer has set it.
+	IsEventTime bool
 	// FewNulls and MostlyNulls are estimates, which affect only the plan.
 	FewNulls, MostlyNulls bool
 	Captured              Captured
@@ -116,6 +123,11 @@ type Statement struct {
 	InexactRange bool
 	// SelectsAnyVersionTime reports a condition on a column with Captured.VersionsOf that does not report its times.
 	SelectsAnyVersionTime bool
+	// ComparesEventTime reports that the column with IsEventTime is compared, sorted or passed to a date function.
+	// TestsEventTime reports that it is tested for NULL.
+	ComparesEventTime, TestsEventTime bool
+	// Suspicious describes the comparisons of a number with text in columns without a type; see notation.go.
+	Suspicious []string
 	// Misread describes the expressions that Options.Typed would refuse. They keep their meaning in SQLite.
 	Misread []string
 	// Differences describes the operations on captured columns that may differ from the source database. Checks describes

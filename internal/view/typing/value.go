@@ -78,13 +78,17 @@ type traits struct {
 	key      Key
 	// onlyNumbers is set for a column with hasInt64 that has never held text.
 	onlyNumbers bool
+	isEventTime bool
 	version     versionTime
 	origin
+	notation
 }
 
 func (t traits) withoutOrigin() traits {
 	t.origin = origin{}
 	t.version = versionTime{}
+	t.notation = notation{}
+	t.isEventTime = false
 	return t
 }
 
@@ -92,6 +96,7 @@ func (t traits) withoutOrigin() traits {
 func (t traits) ofValue() traits {
 	return traits{
 		typ: t.typ, computed: t.computed, stored: t.stored, dateCast: t.dateCast, hasInt64: t.hasInt64, origin: t.origin,
+		notation: t.notation,
 	}
 }
 
@@ -250,6 +255,9 @@ func commonType(values []value) Type {
 // convert converts the alternatives of an expression to its type t, and returns its traits.
 func convert(values []value, t Type) traits {
 	common := traits{typ: t}
+	if t == Unknown {
+		common.notation = commonNotation(values)
+	}
 	for i, v := range values {
 		common.mayBeNumber = common.mayBeNumber || v.mayBeNumber
 		common.dateCast = common.dateCast || v.dateCast

@@ -1,0 +1,71 @@
+package view
+
+import (
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// Notations returns the ways in which a column without a type has stored its values, for the warning about a number
+// that is compared with text. Like HasOnlyText, it changes before a value is committed. That alone would not do: it is
+// also true for an empty view, where total > 100 is no mistake.
+func (t *Table) Notations(column int) sqlite.Notations {
+	if !t.t.plan.isUntyped(column) {
+		return 0
+	}
+	held := sqlite.Notations(t.t.heldText[column].Load())
+	if !t.HasOnlyText(column) {
+		held |= sqlite.AsNumber
+	}
+	return held
+}
+
+// isUntyped reports whether the definition of the view has a column, and declares no type for it.
+func (p *plan) isUntyped(column int) bool {
+	return p.builtins <= column && column < len(p.columns) && p.columns[column].Type == ""
+}
+
+// observeText records the notation of a column's text.
+func (t *table) observeText(column int, text string) {
+	if t.plan.isUntyped(column) {
+		t.heldText[column].Or(uint32(sqlite.NotationOf(text)))
+	}
+}
+
+// textNotations returns the value of progress.TextNotations.
+func (t *table) textNotations() []sqlite.Notations {
+	all := make([]sqlite.Notations, len(t.heldText))
+	for i := range all {
+		all[i] = sqlite.Notations(t.heldText[i].Load())
+	}
+	return all
+}
+
+// maxSampledRows limits the rows that loadTextNotations reads. A warning does not justify delaying an upgraded node.
+const maxSampledRows = 10_000
+
+// loadTextNotations restores what textNotations has returned. It samples a table that an earlier release has written.
+func (t *table) loadTextNotations(f *file) error {
+	if stored := t.progress.TextNotations; len(stored) == len(t.heldText) {
+		for i, held := range stored {
+			t.heldText[i].Store(uint32(held))
+		}
+		return nil
+	}
+	for i, c := range t.plan.columns {
+		if !t.plan.isUntyped(i) {
+			continue
+		}
+		sql := fmt.Sprintf("select %s from %s limit %d", sqlite.Quote(c.Name), t.name(), maxSampledRows)
+		err := f.conn.Query(sql, func(row *sqlite.Stmt) error {
+			if v := row.Column(0); v.Kind() == sqlite.Text {
+				t.observeText(i, v.Text())
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
