@@ -8,7 +8,7 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
-	"go/build"
+	gobuild "go/build"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -229,7 +229,7 @@ func TestReplacesUnsupportedGo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compiler := build.Default
+	compiler := gobuild.Default
 	compiler.ReleaseTags = nil
 	for minor := 1; minor <= 30; minor++ {
 		release := fmt.Sprint("go1.", minor)
