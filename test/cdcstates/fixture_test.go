@@ -124,8 +124,17 @@ func (u *upstream) sourceID() string {
 	return r.ID
 }
 
+// pause pauses the running source, and waits until it has stopped.
 func (u *upstream) pause(drain bool) {
-	u.retry(func() error { return u.client.PauseSource(u.t.Context(), u.source, drain) })
+	u.retry(func() error {
+		err := u.client.PauseSource(u.t.Context(), u.source, drain)
+		// An attempt can drain and pause the source, and then lose its response. A paused source cannot be drained
+		// again, so the next attempt only waits until it has stopped.
+		if client.CodeOf(err) == client.CodeConflict {
+			drain = false
+		}
+		return err
+	})
 }
 
 func (u *upstream) resume(acceptHistory bool) {
