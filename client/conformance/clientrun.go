@@ -31,6 +31,8 @@ const (
 	floodLimit = 128 << 20
 	// floodPause is how long the server must be unable to send for flood to succeed.
 	floodPause = time.Second
+	// failoverDelay is how long a client must have waited for a server before it may skip that server.
+	failoverDelay = time.Second
 )
 
 var errStepTimeout = errors.New("timed out")
@@ -279,10 +281,31 @@ func (r *clientRun) expect(st clientStep) error {
 	if err != nil {
 		return err
 	}
+	began := time.Now()
 	if err := r.receive(c); err != nil {
 		return err
 	}
+	// Suppose that a is down, and the script expects b. If a busy machine pauses the client for three seconds while it
+	// connects to b, it rightly gives up and tries c. So c refuses the request, and the client must come back to b.
+	for r.request.server.name != st.words[0] && time.Since(began) >= failoverDelay {
+		mismatch := r.check(st)
+		if err := r.redirect(c); err != nil {
+			return errors.Join(mismatch, err)
+		}
+	}
 	return r.check(st)
+}
+
+// redirect fails the current request as unavailable, and receives the next attempt of the call c.
+func (r *clientRun) redirect(c *Call) error {
+	refusal, err := r.request.fail("unavailable", nil)
+	if err != nil {
+		return err
+	}
+	if err := r.request.perform(r.ctx, refusal); err != nil {
+		return err
+	}
+	return r.receive(c)
 }
 
 func (r *clientRun) repeat(st clientStep) error {

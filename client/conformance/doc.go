@@ -128,6 +128,9 @@
 //	flood RESPONSE    sends a response until flow control blocks it, which must happen within 128 MiB
 //	canceled          the client must cancel the call
 //
+// A client may skip a server for which it has waited, as it does on a stalled machine. If the request for expect or repeat
+// arrives at another server after a second or more, it therefore fails as unavailable, and the step checks the next one.
+//
 // METHOD is Append, Read, Head, GetCursor, SetCursor, Execute, Transact, State, Delete, Consume or Attach. The calls in
 // an AppendStream or ExecuteStream count as unary ones. A request has the additional members "headers", "deadline"
 // (whether it has one) and "certificate" (the client's common name). The servers answer Cluster.Status and Node.Status
