@@ -44,13 +44,8 @@ func (b testbed) compareHistory(seed uint64) {
 	s.mustDo(step{action: applySource})
 	s.checkPartialSnapshot("large", 9000)
 	s.sql("drop table large")
-	s.define("customers", "customers", "history: true")
-	s.define("orders", "orders", "history: true")
-	// The views have all rows before the source has recorded the end of the snapshots, where their past begins.
-	testkit.Eventually(s.t, "the initial snapshots have ended", func() bool {
-		result, err := s.client.Query(s.t.Context(), client.Query{SQL: "select count(*) from customers, orders"})
-		return err == nil && len(result.Warnings) == 0
-	})
+	s.defineHistory("customers")
+	s.defineHistory("orders")
 
 	var recorded []recordedReports
 	for moment := range 20 {
@@ -83,6 +78,17 @@ func (b testbed) compareHistory(seed uint64) {
 	if got, err := s.valuesOf(client.Query{SQL: pastReports[0], At: before}); !isBeforeSnapshot(err) {
 		s.t.Errorf("a time before the source started has the result %q, %v", got, err)
 	}
+}
+
+// defineHistory creates a view with the history of a table, and waits until that history has begun. The view has all
+// rows earlier, but its past begins only when the source has recorded the end of the snapshot.
+func (s *viewScript) defineHistory(table string) {
+	s.t.Helper()
+	s.define(table, table, "history: true")
+	testkit.Eventually(s.t, "the initial snapshot of "+table+" has ended", func() bool {
+		result, err := s.client.Query(s.t.Context(), client.Query{SQL: "select count(*) from " + table})
+		return err == nil && len(result.Warnings) == 0
+	})
 }
 
 func now() string { return "time:" + time.Now().Format(time.RFC3339Nano) }
