@@ -2,12 +2,10 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -33,30 +31,10 @@ func accountKind() *client.Entity[amount, amount, amount] {
 	}
 }
 
-// attachKind attaches a handler until detach is called.
-func attachKind(t *testing.T, db *client.Client, kind client.Kind) (detach func()) {
-	ctx, cancel := context.WithCancel(t.Context())
-	attached := make(chan struct{})
-	notify := sync.OnceFunc(func() { close(attached) })
-	var served sync.WaitGroup
-	served.Go(func() {
-		defer notify()
-		err := db.Serve(ctx, client.Service{Name: "bank", Kinds: []client.Kind{kind}, OnAttach: func(string) { notify() }})
-		if ctx.Err() == nil {
-			t.Errorf("the handler stopped: %v", err)
-		}
-	})
-	<-attached
-	return func() {
-		cancel()
-		served.Wait()
-	}
-}
-
 // depositOnce executes one command, and leaves no handler attached.
 func depositOnce(t *testing.T, db *client.Client, kind *client.Entity[amount, amount, amount]) {
 	t.Helper()
-	detach := attachKind(t, db, kind)
+	detach := testcluster.Serve(t, db, client.Service{Name: "bank", Kinds: []client.Kind{kind}})
 	defer detach()
 	if _, err := kind.Send(t.Context(), db, "ann", amount{300}, ""); err != nil {
 		t.Fatal(err)
@@ -149,7 +127,7 @@ func TestCustomEventIDsAreInconclusive(t *testing.T) {
 		if entitiesExpire(t, db) {
 			t.Error("a causation ID alone caused a problem")
 		}
-		detach := attachKind(t, db, kind)
+		detach := testcluster.Serve(t, db, client.Service{Name: "bank", Kinds: []client.Kind{kind}})
 		defer detach()
 		n.Await("the problem is listed", func() bool { return entitiesExpire(t, db) })
 	})

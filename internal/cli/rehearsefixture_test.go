@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -181,25 +180,9 @@ func (b *blog) must(_ any, err error) {
 // deploy replaces the running build.
 func (b *blog) deploy(changes ...string) {
 	b.detach()
-	ctx, stop := context.WithCancel(b.Context())
-	attached := make(chan struct{})
-	notify := sync.OnceFunc(func() { close(attached) })
-	var serving sync.WaitGroup
-	serving.Go(func() {
-		defer notify()
-		err := b.db.Serve(ctx, client.Service{
-			Name: "blog", Build: "1.0", Kinds: []client.Kind{articleKind(changes...)},
-			Logger: slog.New(slog.DiscardHandler), OnAttach: func(string) { notify() },
-		})
-		if ctx.Err() == nil {
-			b.Error(err)
-		}
+	b.detach = testcluster.Serve(b.TB, b.db, client.Service{
+		Name: "blog", Build: "1.0", Kinds: []client.Kind{articleKind(changes...)}, Logger: slog.New(slog.DiscardHandler),
 	})
-	b.detach = func() {
-		stop()
-		serving.Wait()
-	}
-	<-attached
 }
 
 // edit sends one command for each title.

@@ -1,17 +1,16 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 func TestVerifyIgnoresTheOrderOfProtobufMaps(t *testing.T) {
@@ -24,12 +23,9 @@ func TestVerifyIgnoresTheOrderOfProtobufMaps(t *testing.T) {
 			return &gestav1.Error{Details: map[string]string{"a": "1", "b": "2"}}
 		},
 	}
-	var serving sync.WaitGroup
-	defer serving.Wait()
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
+	ctx := t.Context()
 	service := client.Service{Name: "blog", Kinds: []client.Kind{kind}, Logger: slog.New(slog.DiscardHandler)}
-	serving.Go(func() { _ = b.db.Serve(ctx, service) }) // without it, the command fails
+	testcluster.Serve(t, b.db, service) // without it, the command fails
 	b.apply(`{kind: descriptors, name: article,
 			proto: 'syntax = "proto3"; package gesta.v1; message Error { map<string, string> details = 3; }'}`)
 

@@ -44,7 +44,7 @@ func TestErasureOnAllNodes(t *testing.T) {
 		leader := c.Leader(1)
 		c.Crash(leader)
 		erase(true)
-		c.Start(leader)
+		c.Launch(leader)
 		x.erase("a")
 		c.Settle()
 		for _, n := range c.Running() {

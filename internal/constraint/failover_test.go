@@ -54,7 +54,7 @@ func TestWritersWithCrashingLeaders(t *testing.T) {
 			leader := c.Leader(1)
 			c.Crash(leader)
 			<-time.After(3 * time.Second)
-			c.Start(leader)
+			c.Launch(leader)
 		}
 		stop.Store(true)
 		group.Wait()

@@ -194,7 +194,7 @@ func TestNodeThatMissedTheResource(t *testing.T) {
 		if !strings.Contains(notes, "n3") || strings.Contains(notes, "n2") {
 			t.Errorf("notes: %s", notes)
 		}
-		c.Start("n3")
+		c.Launch("n3")
 		u := connect(t, c.Node("n3"), "")
 		must(u.CreateTopic(t.Context(), "late"))(t)
 		u.wantRecords("data.target == 'late'", "anonymous Requested Topics.CreateTopic late", "anonymous Completed Topics.CreateTopic late")

@@ -51,7 +51,7 @@ func TestDeploymentWithReleasedClient(t *testing.T) {
 		leader := d.Leader(uint32(1 + phase%2))
 		d.Crash(leader)
 		d.write()
-		d.Start(leader)
+		d.Launch(leader)
 		d.check()
 	}
 }

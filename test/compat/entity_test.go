@@ -1,12 +1,11 @@
 package compat
 
 import (
-	"context"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // tally is an entity that keeps a sum and stores a snapshot in every third commit.
@@ -68,21 +67,5 @@ func (p plan) action(key string) client.Action {
 // serveTally runs the handler for tally and other kinds until the test ends.
 func serveTally(t *testing.T, c *client.Client, others ...client.Kind) {
 	t.Helper()
-	ctx, stop := context.WithCancel(context.Background())
-	attached, served := make(chan struct{}), make(chan error, 1)
-	var once sync.Once
-	go func() {
-		served <- c.Serve(ctx, client.Service{Name: "tallies", Kinds: append(others, tally), OnAttach: func(string) { once.Do(func() { close(attached) }) }})
-	}()
-	select {
-	case <-attached:
-	case err := <-served:
-		t.Fatalf("the handler was rejected: %v", err)
-	}
-	t.Cleanup(func() {
-		stop()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	})
+	testcluster.Serve(t, c, client.Service{Name: "tallies", Kinds: append(others, tally)})
 }

@@ -53,7 +53,7 @@ func TestMovedNodesFindEachOther(t *testing.T) {
 		revision := uint64(1)
 		serve := func(names ...string) {
 			t.Helper()
-			c.Start(names...)
+			c.Launch(names...)
 			c.Leader(1)
 			for _, n := range c.Running() {
 				c.appendN(n.Name, "a", 1)

@@ -37,7 +37,7 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c.Start("n1", "n2")
+		c.Launch("n1", "n2")
 		c.Await("n3 is expected and blocks the feature level", func() bool {
 			s, err := clusterOf(c.Node("n1")).Status(testcluster.Context(t), &gestav1.ClusterStatusRequest{})
 			return err == nil && len(s.Nodes) == 2 && s.Feature == 0 && len(s.Expected) == 1 && s.Expected[0].NodeId == "n3" && s.Expected[0].PeerAddress == founders[2].Peer
@@ -46,7 +46,7 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 			t.Errorf("removing an unknown node: %v", err)
 		}
 		c.remove("n2", "n3", false)
-		c.Start("n3") // with an empty data directory
+		c.Launch("n3") // with an empty data directory
 		c.AwaitVoters(1, "n1", "n2", "n3")
 		c.Await("the cluster reaches the latest feature level", func() bool { return c.Host("n1").FeatureLevel() == meta.FeatureAutomatic })
 		c.appendN("n3", "a", 1)
@@ -101,6 +101,6 @@ func TestInitialMemberAddressMustMatch(t *testing.T) {
 		conf.Cluster.PeerListen = testkit.Addr(t)
 		c.Crash("n1")
 		c.Node("n1").Config = conf
-		c.Start("n1") // after bootstrap, a member can change its address
+		c.Launch("n1") // after bootstrap, a member can change its address
 	})
 }

@@ -142,9 +142,9 @@ func TestThreeNodes(t *testing.T) {
 		if _, err := handle.Read(shortCtx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); err == nil {
 			t.Error("a consistent read succeeded without a quorum")
 		}
-		c.Start(other)
+		c.Launch(other)
 
-		c.Start(old)
+		c.Launch(old)
 		c.Leader(1)
 		c.checkHeads("a", 13)
 		c.appendN(old, "a", 1)
@@ -246,7 +246,7 @@ func TestForeignNodesAreRejected(t *testing.T) {
 		}
 		twice.Cluster.NodeID = "n4"
 		c.Add("n4").Config = twice
-		c.Start("n4") // in the same directory, which has not joined a cluster yet
+		c.Launch("n4") // in the same directory, which has not joined a cluster yet
 		twice.Cluster.NodeID = "n5"
 		c.Crash("n4")
 		if err := testcluster.NewNode(t, twice).TryStart(testcluster.Context(t)); errs.CodeOf(err) != errs.Invalid {
@@ -315,7 +315,7 @@ func TestLaggingReplicaFetchesSegments(t *testing.T) {
 				t.Fatalf("append %d: %v", i, err)
 			}
 		}
-		c.Start("n3")
+		c.Launch("n3")
 		c.Await("n3 has everything", func() bool {
 			l := c.Host("n3").Local(1)
 			if l == nil {

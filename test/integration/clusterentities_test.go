@@ -1,10 +1,8 @@
 package integration
 
 import (
-	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/gesta-db/gesta/test/testkit"
@@ -45,23 +43,7 @@ func handler(t *testing.T, n *testcluster.Node) (stop func()) {
 // accepted the service.
 func attachService(t *testing.T, n *testcluster.Node, s client.Service) (stop func()) {
 	t.Helper()
-	var attached atomic.Bool
-	s.OnAttach = func(string) { attached.Store(true) }
-	ctx, cancel := context.WithCancel(context.Background())
-	db := n.PinnedClient()
-	var served sync.WaitGroup
-	served.Go(func() {
-		if err := db.Serve(ctx, s); err != nil {
-			t.Errorf("serve %s: %v", s.Name, err)
-		}
-	})
-	stop = func() {
-		cancel()
-		served.Wait()
-	}
-	t.Cleanup(stop)
-	n.Await("the service "+s.Name+" is attached", attached.Load)
-	return stop
+	return testcluster.Serve(t, n.PinnedClient(), s)
 }
 
 // deposits sends one deposit to each of the given number of entities, and checks the resulting revisions.

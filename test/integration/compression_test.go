@@ -133,7 +133,7 @@ func TestMixedCompression(t *testing.T) {
 				t.Fatalf("the findings for %+v are %+v", s, report.Findings)
 			}
 		}
-		c.Start("n2")
+		c.Launch("n2")
 		for _, s := range segments[1:3] {
 			c.Await("the segment is repaired", func() bool {
 				repaired, err := seglog.VerifySealed(files, s.First, s.Name, nil)

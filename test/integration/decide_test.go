@@ -91,7 +91,7 @@ func TestDecideThroughFailovers(t *testing.T) {
 				<-done
 			}
 			_ = db.Close()
-			c.Start(leader)
+			c.Launch(leader)
 		}
 		c.Leader(1)
 		var log []client.Recorded

@@ -10,7 +10,6 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
@@ -25,7 +24,6 @@ func TestTopicDeletionRacesWithAppend(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
 		c.Start()
-		c.Await("the feature level is raised", func() bool { return c.Host("n1").FeatureLevel() == meta.FeatureAutomatic })
 		c.PinLeader(1)
 		deleted, kept := 0, 0
 		for i := range 20 {

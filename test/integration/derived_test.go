@@ -139,7 +139,7 @@ func TestDerivedTopicAcrossShards(t *testing.T) {
 			name := c.Leader(shard)
 			c.Crash(name)
 			grows()
-			c.Start(name)
+			c.Launch(name)
 		}
 		stop()
 		load.Wait()

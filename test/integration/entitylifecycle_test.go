@@ -196,7 +196,7 @@ func testEntitiesMovePromptly(t *testing.T) {
 	handler(t, c.Node("n2"))
 	c.awaitServed("account", 3)
 	longest("a node dies", func() { c.Crash("n3") })
-	longest("a node joins", func() { c.Start("n3") })
+	longest("a node joins", func() { c.Launch("n3") })
 }
 
 // TestEntityCatchesUp appends directly to an entity's stream. The handler must then receive only the events that it

@@ -104,7 +104,7 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 		if _, err := gestav1.NewClusterClient(c.Node("n2").Gateway().AdminConn(serverCaller)).Add(testcluster.Context(t), add); err != nil {
 			t.Fatal(err)
 		}
-		c.Start("n4")
+		c.Launch("n4")
 		refuses("n4")
 		c.Await("n4 is ready", func() bool { return c.isReady("n4") })
 

@@ -28,12 +28,12 @@ func TestReplicaWithLostDirectoryDoesNotVote(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(c.Node("n2").Config.Data, "shards", "0001")); err != nil {
 			t.Fatal(err)
 		}
-		c.Start("n2", "n3")
+		c.Launch("n2", "n3")
 		c.Await("n2 reports that its replica is stopped", func() bool {
 			reason := c.Host("n2").Stopped(1)
 			return reason != nil && strings.Contains(reason.Error(), "gesta cluster remove")
 		})
-		c.Start("n1")
+		c.Launch("n1")
 		c.Leader(1)
 		c.checkHeads("a", 5)
 		c.Await("n2 is not ready, which stops a rolling restart", func() bool { ready, _ := c.Node("n2").Gateway().Ready(); return !ready })

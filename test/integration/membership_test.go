@@ -61,7 +61,6 @@ func TestAddNode(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
 		c.Start()
 		c.appendN("n1", "a", 3)
-		c.Await("the level", func() bool { return c.Host("n1").FeatureLevel() > 1 })
 
 		n4 := c.joining("n4", "n1")
 		n4.Config.Cluster.JoinWait = true
@@ -127,7 +126,6 @@ func TestJoinMustMatchAddedNode(t *testing.T) {
 		c := newTestCluster(t)
 		c.Add("n1")
 		c.Start("n1")
-		c.Await("the level", func() bool { return c.Host("n1").FeatureLevel() > 1 })
 		refused := func(n *testcluster.Node, want errs.Code, wantText string) {
 			t.Helper()
 			err := n.TryStart(testcluster.Context(t))
@@ -344,7 +342,7 @@ func TestMoveSurvivesRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Crash(from)
-		c.Start(from)
+		c.Launch(from)
 		appendTo(t, c.Client(from), "alone", "a", 2)
 
 		c.Start(to)

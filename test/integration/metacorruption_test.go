@@ -48,7 +48,6 @@ func TestCorruptMetaGroupRecovers(t *testing.T) {
 			c.Node("n3").Config.Cluster.Initial = corruption.seeds
 			c.Start("n3")
 			c.Await("n3 has recovered the membership", func() bool { return c.Host("n3").Meta().MemberCount() == 3 })
-			c.Await("n3 is ready", func() bool { ready, _ := c.Node("n3").Gateway().Ready(); return ready })
 			c.Leader(1)
 			c.appendN("n3", "a", 1)
 			revision++

@@ -55,7 +55,6 @@ func TestMetaLogWriteFailure(t *testing.T) {
 
 			c.Crash(broken)
 			c.Start(broken)
-			c.Await(broken+" is ready again", func() bool { return c.isReady(broken) })
 		}
 	})
 }

@@ -243,7 +243,7 @@ func TestProblemOfCorruptSegment(t *testing.T) {
 		if err = errors.Join(err, os.WriteFile(segment, []byte(strings.Replace(string(intact), "flipped", "FLIPPED", 1)), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		c.Start()
+		c.Launch()
 		c.awaitProblemLines("n", `replica_corrupt \S+/1: .*`+regexp.QuoteMeta(segment))
 		<-time.After(90 * time.Second) // a failed check does not end it
 		c.awaitProblemLines("n", `replica_corrupt .*`)

@@ -147,7 +147,7 @@ func (c *testCluster) checkRejectedWithoutCert(name string) {
 	plain.TLSCert, plain.TLSKey, plain.Cluster.PeerCA = "", "", ""
 	c.Crash(name)
 	c.Node(name).Config = plain
-	c.Start(name)
+	c.Launch(name)
 	c.Await(name+" reports why it is rejected", func() bool {
 		ready, checks := c.Node(name).Gateway().Ready()
 		return !ready && strings.Contains(checks[0].Reason, "has no peer certificate")
@@ -155,7 +155,6 @@ func (c *testCluster) checkRejectedWithoutCert(name string) {
 	c.Crash(name)
 	c.Node(name).Config = was
 	c.Start(name)
-	c.Await(name+" is back", func() bool { return isReady(c.Node(name)) })
 }
 
 // checkNotAdmitted starts a node that must not be admitted, and waits until its log gives the expected reason.
@@ -185,7 +184,7 @@ func TestRollingMigrationToTLS(t *testing.T) {
 			conf.TLSMode = "prefer"
 			c.Node(name).Config = conf
 			c.Crash(name)
-			c.Start(name)
+			c.Launch(name)
 			for j, asked := range names {
 				c.Await(fmt.Sprintf("%s answers after %s has changed", asked, name), func() bool { return isReady(c.Node(asked)) })
 				put(t, dial(t, c.Node(asked)), "orders", "plain")
@@ -201,7 +200,7 @@ func TestRollingMigrationToTLS(t *testing.T) {
 			c.Node(name).Config.TLSMode = "require"
 			c.Crash(name)
 			c.Start(name)
-			c.Await(name+" appends", func() bool { return isReady(c.Node(name)) && appendLocally(t, c.Node(name)) == nil })
+			c.Await(name+" appends", func() bool { return appendLocally(t, c.Node(name)) == nil })
 		}
 		if status, _ := get(t, c.Node("n1"), "/health"); status == http.StatusOK {
 			t.Error("a plaintext connection was accepted")

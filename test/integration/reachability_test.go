@@ -33,11 +33,9 @@ func TestRejoinAfterAllPeersChangeAddress(t *testing.T) {
 			c.Crash(name)
 			c.changePeerAddresses(func(map[string]string) (string, string) { return initial, "" }, name)
 			c.Start(name)
-			c.Await(name+" is ready", func() bool { return c.isReady(name) })
 			c.awaitAddresses()
 		}
 		c.Start("n3")
-		c.Await("n3 is ready", func() bool { return c.isReady("n3") })
 		c.appendN("n3", "a", 1)
 	})
 }
@@ -53,7 +51,7 @@ func TestRestartedNodeIsNotReportedAsStopping(t *testing.T) {
 		for _, name := range []string{"n2", "n3", "n1"} {
 			c.Stop(name)
 		}
-		c.Start("n1")
+		c.Launch("n1")
 		c.Await("n1 reports why n2 is unreachable", func() bool {
 			message := c.memberStatus("n1", "n2")
 			return strings.HasPrefix(message, gateway.NodeUnresponsive) && strings.Contains(message, c.Node("n2").Config.Cluster.PeerListen) && strings.Contains(message, "refused")
@@ -71,7 +69,6 @@ func TestStatusReportsClonedNode(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
 		c.Start()
 		c.appendN("n1", "a", 1)
-		c.Await("n2 is ready", func() bool { return c.isReady("n2") })
 		c.Crash("n2") // the files of a running node cannot be copied consistently
 		_, copied := c.copyDataDir("n2", ".")
 		c.Start("n2")
@@ -94,7 +91,7 @@ func TestUnreachableNodeIsNotReady(t *testing.T) {
 		c.Crash("n3")
 		unreachable := testkit.Addr(t)
 		c.Node("n3").Config.Cluster.PeerAdvertise = unreachable
-		c.Start("n3")
+		c.Launch("n3")
 		c.Await("n3 reports that it is unreachable", func() bool {
 			message := c.memberStatus("n3", "n3")
 			return strings.HasPrefix(message, gateway.NodeNotReady) && strings.Contains(message, unreachable) && strings.Contains(message, "--peer-advertise")

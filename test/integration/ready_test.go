@@ -70,7 +70,7 @@ func TestRestartedNodeIsReadyAfterCatchUp(t *testing.T) {
 				disk.Fail(faultfs.Rule{Op: faultfs.Write, Path: filepath.Join(c.Node(name).Config.Data, "shards", "*", "*.seg"), After: 1, Block: func() { <-release }})
 				return disk
 			}
-			c.Start(name)
+			c.Launch(name)
 			c.Await(name+" is a follower and is behind", func() bool {
 				l := c.Host(name).Local(1)
 				return l != nil && l.Leader() != 0 && c.Host(name).Meta().Refresh(testcluster.Context(t)) == nil

@@ -34,7 +34,7 @@ func TestRecoveryFromQuorumLoss(t *testing.T) {
 		if err := forceRecovery(t, c.Node("n3").Config.Data, datadir.Recovery{}); err != nil {
 			t.Fatal(err)
 		}
-		c.Start("n3")
+		c.Launch("n3")
 		c.appendN("n3", "a", 4)
 		c.checkHeads("a", 7)
 
@@ -95,14 +95,14 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 		if err := forceRecovery(t, data, datadir.Recovery{}); errs.CodeOf(err) != errs.Conflict {
 			t.Fatalf("recovered while other nodes are reachable: %v", err)
 		}
-		c.Start("n3") // the failed recovery changed nothing
+		c.Launch("n3") // the failed recovery changed nothing
 		c.appendN("n3", "a", 1)
 		c.Crash()
 
 		if err := forceRecovery(t, data, datadir.Recovery{}); err != nil {
 			t.Fatal(err)
 		}
-		c.Start("n1", "n2")
+		c.Launch("n1", "n2")
 		if err := c.Node("n3").TryStart(testcluster.Context(t)); errs.CodeOf(err) != errs.Conflict {
 			t.Fatalf("started after a recovery while other nodes are reachable: %v", err)
 		}
@@ -110,7 +110,7 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 		if err := forceRecovery(t, data, datadir.Recovery{AllowReachableNodes: true}); err != nil {
 			t.Fatal(err)
 		}
-		c.Start("n3")
+		c.Launch("n3")
 		c.appendN("n1", "a", 1)
 		c.appendN("n3", "b", 1)
 		old, made := c.Host("n1").Identity().Cluster, c.Host("n3").Identity().Cluster
@@ -185,7 +185,7 @@ func TestRecoveryRecreatesMissingShard(t *testing.T) {
 		if err := forceRecovery(t, c.Node(left).Config.Data, datadir.Recovery{AllowMissingShards: true}); err != nil {
 			t.Fatal(err)
 		}
-		c.Start(left)
+		c.Launch(left)
 		c.appendN(left, "a", 2)
 		c.checkHeads("a", 2)
 	})

@@ -42,7 +42,7 @@ func TestRestoreBackupsOfAllNodes(t *testing.T) {
 		for _, paths := range copies {
 			c.restoreDataDir(paths[0], paths[1])
 		}
-		c.Start("n1", "n2", "n3")
+		c.Launch("n1", "n2", "n3")
 		c.Leader(1)
 		c.checkHeads("a", 5)
 		c.appendN("n1", "a", 1)

@@ -47,7 +47,7 @@ func shrinkToOneNode(t *testing.T, leads, throughItself bool) {
 		}
 		noError(t, db.RemoveNode(testcluster.Context(t), departing))
 		c.Crash(append([]string{departing}, names...)...)
-		c.Start(names...)
+		c.Launch(names...)
 		c.appendN(names[0], "a", 1)
 	}
 	c.AwaitVoters(2, names...)

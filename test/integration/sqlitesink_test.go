@@ -79,7 +79,7 @@ func TestSQLiteSinkInCluster(t *testing.T) {
 		}
 		write(10)
 		c.Stop(at)
-		c.Start(at)
+		c.Launch(at)
 		db = c.Client(at)
 		write(10)
 	})

@@ -150,7 +150,7 @@ func TestWorkersFollowLeadership(t *testing.T) {
 		others := c.runningNames()
 		l = w.awaitStarted(c, others...)
 		moved := l.node
-		c.Start(killed)
+		c.Launch(killed)
 		w.register(c, killed)
 		c.Await("leadership is transferred to the restarted node", func() bool {
 			return c.Host(moved).TransferShard(testcluster.Context(t), 1, killed) == nil

@@ -66,10 +66,6 @@ func (c *growingCluster) start(b *builder, n *testcluster.Node) {
 	config.PeerCert, config.PeerKey = c.ca.Sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	n.Options = []node.Option{node.WithViews(b.startViews), node.WithPeerFault(b.receive)}
 	c.Start(n.Name)
-	n.Await("the node is ready", func() bool {
-		ready, _ := n.Gateway().Ready()
-		return ready
-	})
 	b.fixture = connect(c.t, n, n.Internals().AdminToken)
 }
 

@@ -63,18 +63,7 @@ func (f *fixture) serveTallies() (stop func()) {
 		Fold:     func(s tally, e tallied) tally { return tally{s.N + e.N} },
 		Commands: client.Commands[tally]{"Add": tally{}}, Events: client.Events[tallied]{"Changed": {0: tallied{}}},
 	}
-	ctx, cancel := context.WithCancel(f.t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = f.Serve(ctx, client.Service{Name: "tallies", Kinds: []client.Kind{kind}})
-	}()
-	stop = func() {
-		cancel()
-		<-done
-	}
-	f.t.Cleanup(stop)
-	return stop
+	return testcluster.Serve(f.t, f.Client, client.Service{Name: "tallies", Kinds: []client.Kind{kind}})
 }
 
 const (

@@ -1,7 +1,6 @@
 package queries
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -316,20 +315,7 @@ const walletsView = "{kind: view, name: wallets, topic: wallet, with_state: true
 
 // serve attaches a handler until stop is called or the test ends.
 func (f *fixture) serve(kind client.Kind) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	attached := make(chan struct{})
-	onAttach := sync.OnceFunc(func() { close(attached) })
-	var served sync.WaitGroup
-	served.Go(func() {
-		_ = f.Serve(ctx, client.Service{Name: "wallets", Kinds: []client.Kind{kind}, OnAttach: func(string) { onAttach() }})
-	})
-	stop = func() {
-		cancel()
-		served.Wait()
-	}
-	f.t.Cleanup(stop)
-	<-attached
-	return stop
+	return testcluster.Serve(f.t, f.Client, client.Service{Name: "wallets", Kinds: []client.Kind{kind}})
 }
 
 func (f *fixture) pay(key string, n int64, note string) {

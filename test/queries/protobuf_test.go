@@ -1,7 +1,6 @@
 package queries
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -97,12 +96,8 @@ func TestProtobufStatesAcrossNodes(t *testing.T) {
 	c := testcluster.New(t, "n1", "n2", "n3")
 	c.Options = []node.Option{node.WithViews(viewnode.Start), node.WithSink("http", openWebhook)}
 	c.Start()
-	ctx, cancel := context.WithCancel(t.Context())
-	var served sync.WaitGroup
-	defer served.Wait()
-	defer cancel()
 	db := c.Node("n1").PinnedClient()
-	served.Go(func() { _ = db.Serve(ctx, client.Service{Name: "tabs", Kinds: []client.Kind{tab}}) })
+	testcluster.Serve(t, db, client.Service{Name: "tabs", Kinds: []client.Kind{tab}})
 	for i, n := range []uint64{5, 9, 1000} { // the first entity ends with a snapshot
 		must(tab.Send(testcluster.Context(t), db, fmt.Sprint(i/2), &gestav1.EntityState{Revision: n}, ""))(t)
 	}

@@ -3,7 +3,6 @@ package queries
 import (
 	"context"
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
@@ -31,17 +30,10 @@ func tallyKind(version uint32) *client.Entity[tally, tally, tally] {
 
 // startTallies starts a build with a state version. Stopping its handlers does not release its view.
 func (f *fixture) startTallies(version uint32) (b *build, stopHandlers func()) {
-	ctx, cancel := context.WithCancel(f.t.Context())
-	var served sync.WaitGroup
-	served.Go(func() { _ = f.Serve(ctx, client.Service{Name: "library", Kinds: []client.Kind{tallyKind(version)}}) })
-	f.t.Cleanup(served.Wait)
-	<-time.After(time.Second)
+	stopHandlers = testcluster.Serve(f.t, f.Client, client.Service{Name: "library", Kinds: []client.Kind{tallyKind(version)}})
+	<-time.After(time.Second) // the other nodes learn of the handler
 	const view = "{kind: view, name: tallies, topic: tally, with_state: true, state_version: %d, columns: {n: state.n}}"
-	b = f.startBuild(fmt.Sprintf(view, version))
-	return b, func() {
-		cancel()
-		served.Wait()
-	}
+	return f.startBuild(fmt.Sprintf(view, version)), stopHandlers
 }
 
 func (f *fixture) addTally() { f.put("tally", "a", "{}") }

@@ -496,11 +496,6 @@ func thenConstrain(o obstacle) obstacle {
 		release := s.steps.of(job{"constraints", "recording the unique values of target"}).hang()
 		s.apply("{kind: unique, name: x, topic: target, value: \"state.note + '%s'\"}", rand.Text())
 		detach(s)() // the next handler has no cached state
-		// Otherwise the backfill could fail for lack of a handler, and report that cause instead of the obstacle.
-		s.Await("the next handler is attached", func() bool {
-			kinds, _, err := s.client.Kinds(s.t.Context(), "target")
-			return err == nil && len(kinds) == 1 && len(kinds[0].Handlers) == 1 && kinds[0].Handlers[0].State == "ready"
-		})
 		remove := o(s)
 		release()
 		<-time.After(s.threshold) // the gate's own stall must not count

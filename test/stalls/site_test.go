@@ -251,9 +251,9 @@ func noteKind(name string, decide func() ([]client.Action, error)) *client.Entit
 
 // serve attaches a handler until the result is called or the test ends.
 func (s *site) serve(name string, kind client.Kind) (stop func()) {
-	return s.background(func(ctx context.Context) {
-		_ = s.client.Serve(ctx, client.Service{Name: name, Kinds: []client.Kind{kind}})
-	})
+	stop = testcluster.Serve(s.t, s.client, client.Service{Name: name, Kinds: []client.Kind{kind}})
+	s.t.Cleanup(s.requests.open) // first, because the handler finishes its commands before it stops
+	return stop
 }
 
 // serveTarget attaches the handler of the kind target, which receives commands from subscriptions and actions.

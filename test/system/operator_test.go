@@ -159,7 +159,7 @@ func (s *system) restart(names ...string) {
 	for _, n := range s.cluster.Nodes(names...) {
 		s.resetConnectors(n)
 	}
-	s.cluster.Start(names...)
+	s.cluster.Launch(names...)
 	s.awaitBackup()
 	s.awaitRecovery()
 }

@@ -141,7 +141,7 @@ func (r *rollout) crashNode() {
 	r.t.Logf("step %d: node %s crashes", r.model.Step, name)
 	r.cluster.Crash(name)
 	r.resetConnectors(r.cluster.Node(name))
-	r.cluster.Start(name)
+	r.cluster.Launch(name)
 	r.awaitBackup()
 	for _, p := range r.running {
 		r.awaitProcess(p, "ready again", p.IsReady)

@@ -33,6 +33,19 @@ func await(t testing.TB, nodes []*Node, description string, condition func() boo
 	}
 }
 
+// awaitNoError is like await, but its failure also reports the last error of check.
+func awaitNoError(t testing.TB, nodes []*Node, description string, check func() error) {
+	t.Helper()
+	var err error
+	testkit.Poll(func() bool {
+		err = check()
+		return err == nil
+	})
+	if err != nil {
+		t.Fatalf("timed out after %v waiting until %s: %v\n%s", testkit.Timeout, description, err, describe(nodes))
+	}
+}
+
 // describe returns each running node's readiness, Raft groups and problems.
 func describe(nodes []*Node) string {
 	var b strings.Builder
@@ -83,24 +96,42 @@ func settle(t testing.TB, nodes []*Node) {
 	})
 }
 
-// hasFormed reports whether the members have registered and are in contact, and every shard has its preferred leader.
-func (c *Cluster) hasFormed() bool {
+// checkReady returns an error with the failed check if the node is not ready.
+func (n *Node) checkReady() error {
+	_, checks := n.Gateway().Ready()
+	for _, check := range checks {
+		if !check.OK {
+			return fmt.Errorf("the check %q fails: %s", check.Name, check.Reason)
+		}
+	}
+	return nil
+}
+
+// checkFormed returns an error unless the members have registered and are in contact, and every shard has its preferred
+// leader.
+func (c *Cluster) checkFormed() error {
 	for _, n := range c.Running() {
 		host := n.Host()
-		unresponsive := slices.ContainsFunc(host.Nodes(), func(other cluster.Node) bool { return other.Unresponsive })
-		if unresponsive || host.FeatureLevel() == 0 || !n.HasShards(1) {
-			return false
+		switch {
+		case slices.ContainsFunc(host.Nodes(), func(other cluster.Node) bool { return other.Unresponsive }):
+			return fmt.Errorf("%s is not in contact with all members", n.Name)
+		case host.FeatureLevel() == 0:
+			return fmt.Errorf("%s has no feature level", n.Name)
+		case !n.HasShards(1):
+			return fmt.Errorf("%s has not opened its shards", n.Name)
 		}
 		for _, shard := range host.Meta().Shards() {
 			leader := c.agreedLeader(shard.Number)
+			if leader == "" {
+				return fmt.Errorf("the replicas of shard %d do not agree on a leader", shard.Number)
+			}
 			// Of two replicas, only one votes, so the preferred one may be unable to lead.
-			willMove := shard.Leader != 0 && len(shard.Replicas) != 2 && leader != host.Name(shard.Leader)
-			if leader == "" || willMove {
-				return false
+			if preferred := host.Name(shard.Leader); shard.Leader != 0 && len(shard.Replicas) != 2 && leader != preferred {
+				return fmt.Errorf("the leadership of shard %d has not moved from %s to %s", shard.Number, leader, preferred)
 			}
 		}
 	}
-	return true
+	return nil
 }
 
 // HasShards reports whether the node knows at least count shards, and has opened the replicas that are placed on it.

@@ -81,19 +81,22 @@ func (c *Cluster) Running() []*Node {
 // Host returns a running node's part of the cluster.
 func (c *Cluster) Host(name string) *cluster.Host { return c.Node(name).Host() }
 
-// Start starts nodes concurrently. If they are the first ones and include all initial members, it waits until the
-// cluster has formed and its leaders are where they will stay.
+// Start starts nodes concurrently, and waits until they are ready. If they are the first ones and include all initial
+// members, it also waits until the cluster has formed and its leaders are where they will stay.
 func (c *Cluster) Start(names ...string) {
 	c.t.Helper()
 	first := !c.launched
 	c.Launch(names...)
 	running := c.Running()
 	if first && len(running) >= len(running[0].Host().Identity().Founders) {
-		c.Await("the cluster has formed", c.hasFormed)
+		awaitNoError(c.t, c.nodes, "the cluster has formed", c.checkFormed)
+	}
+	for _, n := range c.Nodes(names...) {
+		awaitNoError(c.t, c.nodes, n.Name+" is ready", n.checkReady)
 	}
 }
 
-// Launch is like Start, but does not wait for the cluster to form.
+// Launch is like Start, but does not wait. Use it to test a node that is still catching up, or that cannot become ready.
 func (c *Cluster) Launch(names ...string) {
 	c.t.Helper()
 	c.launched = true

@@ -36,6 +36,39 @@ func TestCrashRequiresAnElection(t *testing.T) {
 	})
 }
 
+func TestStartWaitsUntilReady(t *testing.T) {
+	Run(t, func(t *testing.T) {
+		c := New(t, "n1", "n2", "n3")
+		c.Start()
+		c.Crash()
+		c.Launch("n1")
+		if c.Node("n1").checkReady() == nil {
+			t.Error("n1 is ready without a quorum")
+		}
+		c.Start("n2")
+		if ready, checks := c.Node("n2").Gateway().Ready(); !ready {
+			t.Errorf("n2 is not ready after Start: %+v", checks)
+		}
+	})
+}
+
+func TestServeWaitsUntilAttached(t *testing.T) {
+	Run(t, func(t *testing.T) {
+		n := StartNode(t)
+		counter := &client.Entity[int, int, int]{
+			Kind: "counter", Commands: client.Commands[int]{"Add": 0}, Events: client.Events[int]{"Added": {0: 0}},
+			Decide: func(int, int, *client.About) (d client.Decision[int], _ error) { return d, nil },
+			Fold:   func(sum, added int) int { return sum + added },
+		}
+		db := n.Client()
+		appendOne(t, db) // connects, so that the next call is faster than another client's attachment
+		Serve(t, n.Client(), client.Service{Name: "counters", Kinds: []client.Kind{counter}})
+		if kinds, _, err := db.Kinds(t.Context(), ""); err != nil || len(kinds) != 1 || len(kinds[0].Handlers) != 1 {
+			t.Errorf("the kinds are %+v, %v; want one with a handler", kinds, err)
+		}
+	})
+}
+
 func TestCrashOfAllNodesKeepsAcknowledgedEvents(t *testing.T) {
 	Run(t, func(t *testing.T) {
 		c := New(t, "n1", "n2", "n3")

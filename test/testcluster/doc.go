@@ -9,6 +9,9 @@
 //		c.Settle()
 //	})
 //
+// [Cluster.Start] returns when its nodes are ready, and [Serve] when its handler is attached. A timeout reports what was
+// missing. Tests of startup use [Cluster.Launch] and Client.Serve, which do not wait.
+//
 // Inside [Run], time is virtual and the network is in memory. The clock advances only while every goroutine is blocked,
 // so a busy machine causes no elections or timeouts, and waiting costs only the CPU time of the nodes' timers. Such a
 // test must not use real sockets or processes, or wait while it holds a mutex that another goroutine needs: either stops

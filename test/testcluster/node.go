@@ -72,7 +72,8 @@ func StartNode(t testing.TB, options ...node.Option) *Node {
 	return n
 }
 
-// Start starts the node, which runs until it is stopped or the test ends.
+// Start starts the node, which runs until it is stopped or the test ends. A standalone node is serving when Start
+// returns. A member of a cluster may still be catching up; Cluster.Start waits for that.
 func (n *Node) Start() {
 	n.t.Helper()
 	if err := n.TryStart(Context(n.t)); err != nil {

@@ -1,12 +1,12 @@
 package restore_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -24,14 +24,7 @@ var accounts = &client.Entity[int, deposit, int]{
 
 // serveAccounts attaches the handler of accounts until stop is called.
 func (s *server) serveAccounts() (stop func()) {
-	ctx, cancel := context.WithCancel(s.w.t.Context())
-	done := make(chan error, 1)
-	go func() { done <- s.Serve(ctx, client.Service{Name: "bank", Kinds: []client.Kind{accounts}}) }()
-	advanceTime(settleTime)
-	return func() {
-		cancel()
-		s.w.must(<-done)
-	}
+	return testcluster.Serve(s.w.t, s.Client, client.Service{Name: "bank", Kinds: []client.Kind{accounts}})
 }
 
 // wantTransfer moves 1 between two accounts, guarded by a third. want has "repeated" or "new", and each command's

@@ -109,7 +109,7 @@ func TestLeaderCrashesAfterEachStep(t *testing.T) {
 			leader := f.Leader(1)
 			f.Crash(leader)
 			f.PinLeader(1)
-			f.Start(leader)
+			f.Launch(leader)
 		}
 		want(t, totals(f.awaitErased()), fmt.Sprintf("1/1 %d/%[1]d 0/0 %d/%[2]d", owned+1, owned))
 		slices.Sort(kept)
