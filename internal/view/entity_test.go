@@ -211,13 +211,13 @@ func TestOldTableServesDuringBuild(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		everything := func(_, _ string) bool { return true }
-		if err := n.store.Resolve(ctx, "b.sum", everything); err == nil || !strings.Contains(err.Error(), "no handler") {
+		if err := n.store.Resolve(ctx, "b.sum", everything, nil); err == nil || !strings.Contains(err.Error(), "no handler") {
 			t.Errorf("waiting for the new column: %v", err)
 		}
-		c.must(n.store.Resolve(t.Context(), "sum", func(_, _ string) bool { return false }))
+		c.must(n.store.Resolve(t.Context(), "sum", func(_, _ string) bool { return false }, nil))
 
 		c.serve(accounts(-1, 0, 1))
-		c.must(n.store.Resolve(t.Context(), "sum", everything))
+		c.must(n.store.Resolve(t.Context(), "sum", everything, nil))
 		n.want("balances", "select sum from balances", "3")
 	})
 }

@@ -235,7 +235,7 @@ func (c *cluster) erasureState(topic, key string) (state string) {
 // query returns a statement's rows, each as its values separated by "|", and the warnings.
 func (m *member) query(ctx context.Context, r view.Request, sql string) (rows, warnings []string, err error) {
 	for _, name := range r.Views {
-		if err := m.store.Resolve(ctx, name, func(_, _ string) bool { return true }); err != nil {
+		if err := m.store.Resolve(ctx, name, func(_, _ string) bool { return true }, nil); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -15,6 +16,8 @@ import (
 //	Outdated, and in Request.Current  wait, then fail     wait, then fail
 //	Deleted                           wait for the drop   wait for the drop
 //
+// Package query asks the other nodes before it waits for a stalled view, or warns a live query of one.
+//
 // Queries do not need the meta group's quorum. Without it, they warn that the definitions may have changed.
 
 // verdict is the outcome of the freshness rule for a query.
@@ -22,6 +25,8 @@ type verdict struct {
 	// waitFor is a table that cannot be read yet, or nil. obstacle is the reason, unless the table is merely behind.
 	waitFor  *table
 	obstacle string
+	// stalled is set if the wait may not end on this node, because a table cannot advance or be replaced.
+	stalled bool
 	// behind lists the shards in which tables must advance.
 	behind []tableShard
 	// exact is set if the tables must be complete and at one position.
@@ -62,6 +67,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		for shard, l := range t.lanes {
 			if n.isBehind(t, shard, v.exact) {
 				v.behind = append(v.behind, tableShard{t, shard})
+				v.stalled = v.stalled || t.cause() != nil || s.prober.isFrozen(t)
 				if v.obstacle == "" && (v.waitFor == nil || l.cause != nil) {
 					v.waitFor = t
 				}
@@ -98,10 +104,20 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			}
 		}
 	}
+	v.stalled = v.stalled || v.obstacle != "" && s.isChangeStalled(v.waitFor)
 	if len(n.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
 		v.warn(WarnNoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v
+}
+
+// isChangeStalled reports whether this node may be unable to complete, alter or replace a table, which is nil if it has
+// not been created. The caller holds the read lock.
+func (s *Store) isChangeStalled(t *table) bool {
+	if t != nil && cmp.Or(t.cause(), t.indexingFailure()) != nil {
+		return true
+	}
+	return cmp.Or(s.tables.outcome.failure, s.o.CheckSpace()) != nil
 }
 
 // replacementReason describes why no table with the new definition has replaced t. The caller holds the read lock.

@@ -169,7 +169,14 @@ func (s *scheduler) reportAttempt(l *lane, err error) {
 	} else {
 		l.stall.Advance()
 	}
-	s.tables.update(func() { l.cause = err })
+	var begins bool
+	s.tables.update(func() {
+		begins = l.cause == nil && err != nil
+		l.cause = err
+	})
+	if begins { // the waiting queries can be forwarded now
+		s.tables.publish(func() {})
+	}
 }
 
 // reportForeign stops a table that was built from another history of a shard, and has it replaced.

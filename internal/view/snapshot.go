@@ -107,7 +107,7 @@ type Request struct {
 	// Key, if not nil, is the only key that a live query reads. Snapshot.WaitChange then ignores the others.
 	Key *KeyWatch
 	// BeforeWait, if not nil, is called repeatedly while the query waits for a view, and can end it with an error. It must
-	// not block. stalled is set if the last attempt to advance that view has failed.
+	// not block. stalled is set if one of the views that it waits for cannot advance.
 	BeforeWait func(stalled bool) error
 	// Begin starts the read transaction. Nothing is committed while it runs.
 	Begin func(*Catalog) error
@@ -180,7 +180,7 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 			}
 			n.hurry(&v)
 			if r.BeforeWait != nil {
-				err = r.BeforeWait(v.waitFor.cause() != nil)
+				err = r.BeforeWait(v.stalled)
 			}
 			if err != nil {
 				return nil
@@ -356,7 +356,10 @@ func (n *Snapshot) Precedes(other *Snapshot) bool { return n.published < other.p
 
 // Resolve waits until the catalog has a table or column that a statement names, if a view's definition has it. It considers
 // only the views that allowed accepts. If the catalog is unchanged afterward, the name does not exist.
-func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, topic string) bool) error {
+// onStall, if not nil, is called repeatedly while such a view is stalled, and can end the wait with an error.
+func (s *Store) Resolve(
+	ctx context.Context, name string, allowed func(view, topic string) bool, onStall func() error,
+) error {
 	_ = refreshMeta(ctx, s.o.Meta) // without a quorum, a misspelled name is still reported as such
 	views, _, _ := s.o.Meta.Resources(resource.KindView)
 	var wanted []definition
@@ -387,7 +390,14 @@ func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, top
 			current := s.tables.selectTables(s.o, want).current
 			if s.tables.outcome.request < request {
 				return func() error { return errUnavailable(want.Name, "its table or an index is being created") }
-			} else if cause := s.tables.outcome.errorOf(want.Name); cause != nil {
+			}
+			if onStall != nil && s.isChangeStalled(current) {
+				if err := onStall(); err != nil {
+					failed = err
+					return nil
+				}
+			}
+			if cause := s.tables.outcome.errorOf(want.Name); cause != nil {
 				failed = errUnavailable(want.Name, cause.Error())
 			} else if current != nil && !current.def.Serving {
 				return func() error { return errUnavailable(want.Name, current.reason()) }

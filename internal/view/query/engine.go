@@ -3,7 +3,7 @@
 // A query is compiled (statement.go), waits for its views without holding a connection, and then runs in a read transaction
 // on a pooled connection (run.go). Only identical live queries share results (shared.go). SQLite's authorizer decides what a
 // statement may do, and errors come from a schema that has only the caller's views (access.go).
-// limits.go lists what bounds a query. While this node builds a view, another node answers for it (forward.go).
+// limits.go lists what bounds a query. While a view is being built or is stalled, another node answers (forward.go).
 package query
 
 import (
@@ -108,6 +108,8 @@ type request struct {
 
 	lookup     *keyLookup // nil unless the query is live and reads one key
 	forwarding forwarding
+	// repetition is what a live query forwards after its first result. It is nil if the query is stale.
+	repetition *gestav1.QueryRequest
 }
 
 func (q *request) mayRead(topic string) bool {
@@ -120,11 +122,9 @@ func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.Q
 	if err != nil {
 		return err
 	}
+	q.allowForwarding(in)
 	if q.follow {
 		return q.runLive(ctx, send)
-	}
-	if isForwardable(in) {
-		q.forwarding.request = in
 	}
 	_, err = q.run(ctx, send)
 	return err
@@ -163,12 +163,18 @@ func (q *request) run(ctx context.Context, send func(*gestav1.QueryResponse) err
 	for {
 		x := &execution{request: q, catalog: q.Views.Catalog(), send: send}
 		err := x.execute(ctx, wait)
-		if errors.Is(err, errUnbuilt) && !q.forwarding.fromPeer {
-			if result := q.forward(ctx, wait); result != nil {
+		if x.needsPeer(err) {
+			result, forwardErr := q.forward(ctx, wait)
+			switch {
+			case result != nil:
 				q.endLong()
+				x.snapshot = nil
 				return x, q.relay(ctx, result, send)
+			case errors.Is(err, errStalled) && errors.Is(forwardErr, errForwardedSize):
+				return x, errUseAnotherNode
+			case errors.Is(err, errStalled), errors.Is(err, errUnbuilt):
+				continue
 			}
-			continue
 		}
 		if errors.Is(err, errQueue) {
 			if err = q.waitToBecomeLong(wait); err == nil {

@@ -17,19 +17,20 @@ import (
 	"github.com/gesta-db/gesta/internal/view"
 )
 
-// A query that reads a view which this node has not built is sent to the other nodes in turn, until one answers it. That
-// node authorizes and runs the whole statement, so it reads all views at one position. It never forwards the query again.
-// If no node can answer, the query waits for the build, and asks again at intervals.
+// A query that reads a view which this node has not built, or which is stalled here, is sent to the other nodes in turn,
+// until one answers it. That node authorizes and runs the whole statement, so it reads all views at one position. It never
+// forwards the query again. If no node can answer, the query waits for the view, and asks again at intervals. A query that
+// lacks the disk space for its temporary files is forwarded too, but does not wait.
 //
 // The query's own error is part of the response. An error of the call means only that the peer cannot answer, for example
-// because it has not built a view either, or runs an earlier release.
+// because its view is stalled too, or because it runs an earlier release.
 
 const (
 	// maxForwardedBytes limits a forwarded result, which is sent as one message.
 	maxForwardedBytes = 4 * limits.MiB
-	// forwardInterval is how long a query waits for the build before it asks the other nodes again.
+	// forwardInterval is how long a query waits for its views before it asks the other nodes again.
 	forwardInterval = 500 * time.Millisecond
-	// finalWait is the time before its deadline in which a query only waits, so that its error names the build.
+	// finalWait is the time before its deadline in which a query only waits, so that its error names the view.
 	finalWait = 2 * time.Second
 )
 
@@ -46,8 +47,11 @@ type Cluster interface {
 var methodForward = peer.NewMethod[forwardedQuery, forwardedResult]("views/query")
 
 var (
-	errUnbuilt       = errs.New(errs.Unavailable, "this node has not built a view of the query, or that view is stalled")
+	errUnbuilt       = errs.New(errs.Unavailable, "this node has not built a view of the query")
+	errStalled       = errs.New(errs.Unavailable, "a view of the query is stalled on this node")
 	errForwardedSize = errs.New(errs.TooLarge, "the result is too large to be forwarded")
+	// errUseAnotherNode makes a client retry elsewhere. Unlike a build, a stall may last until an operator intervenes.
+	errUseAnotherNode = errs.New(errs.Unavailable, "%v, and %v; use another node", errStalled, errForwardedSize)
 )
 
 // forwarding is a query's part in forwarding.
@@ -63,8 +67,26 @@ type forwarding struct {
 // isForwardable reports whether another node may answer a query. A stale one asks for what this node has.
 func isForwardable(in *gestav1.QueryRequest) bool { return !in.GetStale() && !in.GetFollow() }
 
-// mayGiveUp reports whether another node is to answer the query if this one lacks a view.
+// allowForwarding lets other nodes answer a client's query, or the executions of its live query.
+func (q *request) allowForwarding(in *gestav1.QueryRequest) {
+	if q.stale {
+		return
+	}
+	q.forwarding.request = in
+	if q.follow {
+		first := proto.CloneOf(in)
+		first.Follow = false
+		q.forwarding.request = first
+		q.repetition = proto.CloneOf(first)
+		q.repetition.After = ""
+	}
+}
+
+// mayGiveUp reports whether another node is to answer the query if this one cannot.
 func (q *request) mayGiveUp() bool {
+	if q.running { // the execution may be shared; see forwardIfStalled
+		return false
+	}
 	f := &q.forwarding
 	return f.fromPeer || (f.request != nil && !time.Now().Before(f.notBefore) && len(q.Cluster.Connected()) > 0)
 }
@@ -83,19 +105,47 @@ func (x *execution) beforeWait(stalled bool) error {
 	if x.Views.Catalog() != x.catalog { // the statement's names may now refer to other tables
 		return errRestart
 	}
-	if stalled && x.forwarding.fromPeer {
-		return errUnbuilt
+	if err := x.checkBuilt(); err != nil || !stalled {
+		return err
 	}
-	return x.checkBuilt()
+	return x.onStall()
 }
 
-// forward returns the answer of another node, or nil if there is none.
-func (q *request) forward(ctx, wait context.Context) *forwardedResult {
+// onStall returns errStalled if the query is not to wait for a stalled view.
+func (q *request) onStall() error {
+	if q.mayGiveUp() {
+		return errStalled
+	}
+	return nil
+}
+
+// needsPeer reports whether a query that has failed with err is to be forwarded.
+func (x *execution) needsPeer(err error) bool {
+	if x.forwarding.fromPeer || x.sent {
+		return false
+	}
+	return errors.Is(err, errUnbuilt) || errors.Is(err, errStalled) || errs.CodeOf(err) == errs.NoSpace && x.mayGiveUp()
+}
+
+// forward calls askPeers. If there is no answer, it decides whether and when to ask again.
+func (q *request) forward(ctx, wait context.Context) (*forwardedResult, error) {
 	f := &q.forwarding
-	encoded, err := proto.Marshal(f.request)
-	if err != nil { // it has invalid UTF-8, which only this node can receive
+	result, err := q.askPeers(ctx, f.request)
+	if result != nil {
+		return result, nil
+	}
+	f.notBefore = time.Now().Add(forwardInterval)
+	if deadline, _ := wait.Deadline(); err != nil || deadline.Sub(f.notBefore) < finalWait {
 		f.request = nil
-		return nil
+	}
+	return nil, err
+}
+
+// askPeers returns the answer of another node, or nil if there is none. An error means that there will never be one.
+func (q *request) askPeers(ctx context.Context, request *gestav1.QueryRequest) (*forwardedResult, error) {
+	encoded, err := proto.Marshal(request)
+	if err != nil { // it has invalid UTF-8, which only this node can receive
+		return nil, err
 	}
 	forwarded := forwardedQuery{Request: encoded, Caller: forwardedCallerOf(q.caller), Rules: q.Cluster.RulesIndex()}
 	ctx, cancel := context.WithTimeout(ctx, 2*q.Limits.Time+finalWait) // beyond the peer's limits to wait and to run
@@ -105,18 +155,13 @@ func (q *request) forward(ctx, wait context.Context) *forwardedResult {
 	for i := range uint64(len(peers)) {
 		result, err := methodForward.Send(ctx, peers[(first+i)%uint64(len(peers))], forwarded)
 		if err == nil {
-			return &result
+			return &result, nil
 		}
 		if errs.CodeOf(err) == errs.TooLarge {
-			f.request = nil
-			return nil
+			return nil, errForwardedSize
 		}
 	}
-	f.notBefore = time.Now().Add(forwardInterval)
-	if deadline, _ := wait.Deadline(); deadline.Sub(f.notBefore) < finalWait {
-		f.request = nil
-	}
-	return nil
+	return nil, nil
 }
 
 // relay passes another node's answer to the caller.
@@ -203,7 +248,7 @@ func concernsThisNode(err error) bool {
 	case errs.Busy, errs.NoLeader, errs.NoSpace:
 		return true
 	case errs.Unavailable:
-		return errors.Is(err, errUnbuilt) || e.Details["reason"] == "draining"
+		return errors.Is(err, errUnbuilt) || errors.Is(err, errStalled) || e.Details["reason"] == "draining"
 	}
 	return errors.Is(err, errForwardedSize)
 }

@@ -28,17 +28,36 @@ func errLiveSize() error {
 	return errLimit("query_live_result", "the result of a live query is limited to %d rows and %d MiB; add a LIMIT", maxLiveRows, maxLiveBytes/limits.MiB)
 }
 
-// liveResult is the outcome of one execution of a live query. It is immutable.
+// liveResult is the outcome of one execution of a live query. It is immutable once that has ended.
 type liveResult struct {
 	liveState
 	response *gestav1.QueryResponse
 	err      error
 }
 
+// add adds a part to the response. Only a result from another node can have several parts, or too many rows.
+func (r *liveResult) add(part *gestav1.QueryResponse) error {
+	if r.response == nil {
+		r.response = part
+	} else {
+		proto.Merge(r.response, part)
+	}
+	if len(r.response.Rows) > maxLiveRows {
+		return errLiveSize()
+	}
+	if !part.Complete {
+		return nil
+	}
+	content := &gestav1.QueryResponse{Columns: r.response.Columns, Rows: r.response.Rows, Warnings: r.response.Warnings}
+	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(content)
+	r.sum = sha256.Sum256(encoded)
+	return err
+}
+
 // liveState is what a live query remembers of a result.
 type liveState struct {
-	statement *statement // nil if it could not be compiled
-	snapshot  *view.Snapshot
+	statement *statement     // nil if it could not be compiled
+	snapshot  *view.Snapshot // nil if another node has computed the result
 	started   time.Time
 	sum       [sha256.Size]byte // of the columns, rows and warnings
 }
@@ -64,7 +83,6 @@ func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse)
 	joined := time.Now()
 	// The first execution is not shared, because it has the caller's consistency, errors and now().
 	result := q.runOnce(ctx)
-	q.running = true
 	var last liveState
 	for result.err == nil {
 		if result.sum != last.sum {
@@ -73,12 +91,20 @@ func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse)
 			}
 		}
 		last = result.liveState
+		if last.snapshot == nil {
+			if result, err = q.runAfterForwarded(ctx, result.response); err != nil {
+				return err
+			}
+			continue
+		}
+		q.running = true
 		if !q.stale && len(last.snapshot.Position) > 0 {
 			q.after = last.snapshot.Position
 		}
 		if result, err = q.nextResult(ctx, g, &last, joined); err != nil {
 			return err
 		}
+		result = q.forwardIfStalled(ctx, result)
 	}
 	return result.err
 }
@@ -87,13 +113,7 @@ func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse)
 func (q *request) runOnce(ctx context.Context) *liveResult {
 	q.liveExecutions.Add(1)
 	result := &liveResult{liveState: liveState{started: time.Now()}}
-	x, err := q.run(ctx, func(r *gestav1.QueryResponse) error {
-		content := &gestav1.QueryResponse{Columns: r.Columns, Rows: r.Rows, Warnings: r.Warnings}
-		encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(content)
-		result.response = r
-		result.sum = sha256.Sum256(encoded)
-		return err
-	})
+	x, err := q.run(ctx, result.add)
 	result.statement = x.statement
 	result.snapshot = x.snapshot
 	result.err = err
@@ -120,7 +140,7 @@ func (q *request) nextResult(ctx context.Context, g *liveGroup, last *liveState,
 		ctx, cancel = context.WithTimeoutCause(ctx, left, errLeaderless)
 		defer cancel()
 	}
-	err := last.snapshot.WaitChange(ctx)
+	err := q.waitChange(ctx, last.snapshot)
 	if err == nil {
 		err = retry.Sleep(ctx, time.Until(last.started.Add(liveInterval)))
 	}

@@ -122,7 +122,7 @@ func (q *request) awaitName(ctx context.Context, own map[string]string, name str
 	return q.Views.Resolve(ctx, name, func(stored, topic string) bool {
 		scope := view.Scope{Catalog: q.Views.CurrentCatalog(), Own: own}
 		return scope.Stored(resource.PlainViewName(stored)) == stored && q.mayQueryView(stored, topic)
-	})
+	}, q.onStall)
 }
 
 // checkOwnView returns an error if a missing table belongs to one of the caller's own views, and will be available once the
