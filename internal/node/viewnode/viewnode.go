@@ -25,7 +25,7 @@ func StartWith(h *node.ViewHost, batching view.Batching) (node.ViewService, erro
 	server.ServePeers(h.Mux)
 	queries := query.New(query.Options{
 		Views: store, Gateway: h.Gateway, Log: h.Router, Feed: h.Feed, Topic: h.Topic, Meta: h.Meta, TempDir: h.Dir,
-		Cluster: h.QueryPeers,
+		Cluster: h.QueryPeers, Logger: h.Logger,
 	})
 	queries.ServePeers(h.Mux)
 	h.Gateway.SetQueryEngine(queries)

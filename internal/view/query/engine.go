@@ -9,6 +9,7 @@ package query
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -42,6 +43,7 @@ type Options struct {
 		Refresh(context.Context) error
 	}
 	Cluster Cluster
+	Logger  *slog.Logger
 	// TempDir is the directory of temporary files. It is created when the first one is needed.
 	TempDir string
 	// Limits defaults to DefaultLimits.
@@ -105,6 +107,8 @@ type request struct {
 	strict  bool
 	running bool // the live query has had a result
 	isLong  bool // the query has an element in the semaphore long
+	// logsTimeout is set for the queries that this node has received from clients.
+	logsTimeout bool
 
 	lookup     *keyLookup // nil unless the query is live and reads one key
 	forwarding forwarding
@@ -122,6 +126,7 @@ func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.Q
 	if err != nil {
 		return err
 	}
+	q.logsTimeout = true
 	q.allowForwarding(in)
 	if q.follow {
 		return q.runLive(ctx, send)
@@ -156,13 +161,15 @@ func (e *Engine) newRequest(ctx context.Context, caller gateway.Caller, in *gest
 var errRestart = errs.New(errs.Unavailable, "the views changed during the query; retry")
 
 // run runs the query once.
-func (q *request) run(ctx context.Context, send func(*gestav1.QueryResponse) error) (*execution, error) {
+func (q *request) run(ctx context.Context, send func(*gestav1.QueryResponse) error) (x *execution, err error) {
+	began := time.Now()
 	wait, cancel := q.waitContext(ctx)
 	defer cancel()
+	defer func() { x.logIfTimedOut(wait, began, err) }()
 	defer q.endLong()
 	for {
-		x := &execution{request: q, catalog: q.Views.Catalog(), send: send}
-		err := x.execute(ctx, wait)
+		x = &execution{request: q, catalog: q.Views.Catalog(), send: send}
+		err = x.execute(ctx, wait)
 		if x.needsPeer(err) {
 			result, forwardErr := q.forward(ctx, wait)
 			switch {

@@ -50,10 +50,21 @@ func (q *request) observeTypes(ctx context.Context, scope view.Scope, tables []*
 		sql := sampleQuery(t.Name, untyped)
 		stalled := q.Views.Stalled(scope.Stored(cmp.Or(t.HistoryOf, t.Name)))
 		first := &gestav1.QueryRequest{Sql: sql, Tables: q.tables, Stale: stalled}
-		if err := q.Query(current, q.caller, first, record); err != nil {
-			_ = q.Query(ctx, q.caller, &gestav1.QueryRequest{Sql: sql, Tables: q.tables, Stale: true}, record)
+		if err := q.sample(current, first, record); err != nil {
+			_ = q.sample(ctx, &gestav1.QueryRequest{Sql: sql, Tables: q.tables, Stale: true}, record)
 		}
 	}
+}
+
+// sample runs a query for the same caller. Its timeout is expected, and is not logged.
+func (q *request) sample(ctx context.Context, in *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) error {
+	sample, err := q.newRequest(ctx, q.caller, in)
+	if err != nil {
+		return err
+	}
+	sample.allowForwarding(in)
+	_, err = sample.run(ctx, send)
+	return err
 }
 
 // sampleQuery returns a statement whose only row lists the storage classes of each column.
