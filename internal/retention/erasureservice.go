@@ -164,6 +164,8 @@ type eraseResult struct {
 	NextBatch time.Time `json:",omitzero"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
+	// HasSnapshot is the result of Worker.hasSnapshot. It is set only in listings, and not by release 0.6.
+	HasSnapshot bool `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 
@@ -228,6 +230,9 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 		}
 		m := erasureMessage(&all[i], "", holders)
 		m.Warning = snapshotWarning(&all[i].Erasure, info.Reads)
+		if m.Warning != nil {
+			warnOfState(m)
+		}
 		a.Erasures = append(a.Erasures, m)
 		if all[i].isNewRequest() {
 			recorded = append(recorded, m)

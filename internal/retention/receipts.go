@@ -80,6 +80,9 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	s.addIndirectCopies(ctx, q.GetTopic(), all, list.Erasures)
 	s.warnOfOtherRows(q.GetTopic(), list.Erasures...)
 	for i, e := range list.Erasures {
+		if all[i].HasSnapshot {
+			warnOfState(e)
+		}
 		if request := all[i].NewestRequest(); request != nil {
 			noteUnshipped(e, now.backups, request.Requested)
 		}
@@ -188,6 +191,7 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 			f.Deleted = w.tombstoneTime(ctx, &f.Erasure)
 			if q.Reported {
 				f.Erasure, _ = tracer.reported(ctx, &f.Erasure)
+				f.HasSnapshot = w.hasSnapshot(&f.Erasure)
 			}
 			f.RowKeysIncomplete = w.lacksRowKeys(ctx, &f.Erasure, search)
 		}
