@@ -16,7 +16,7 @@ func (n *Node) startOwners(o *options) {
 	e := n.engine
 	opts := ownership.Options{
 		Meta: e.host.Meta(), Router: e.router, Erasures: n.erasures, Authorize: n.gateway.Allow, CallPeers: e.callOthers,
-		Losses: e.losses(), TypeConflict: n.resources.OwnerConflict,
+		Losses: e.losses(), NewestRemoval: e.newestRemoval, TypeConflict: n.resources.OwnerConflict,
 		Schemas: func() event.SchemaView { return e.schemas.View() },
 		Limits:  &n.config.Limits, Clock: o.clock, Health: n.health,
 	}

@@ -115,6 +115,12 @@ func (e *engine) losses() retention.Losses {
 	return retention.Losses{Router: e.router, Resources: e.host.Meta().Resource, Removed: e.newFeed().Removed}
 }
 
+// newestRemoval implements ownership.Options.NewestRemoval.
+func (e *engine) newestRemoval(ctx context.Context, shard uint32) (retention.RemovalMark, error) {
+	end, err := e.newFeed().End(ctx, shard, false)
+	return retention.RemovalMark{History: end.History, Removal: end.Removal}, err
+}
+
 func (e *engine) placementOf(shard uint32) (meta.Shard, bool) { return e.host.Meta().Shard(shard) }
 
 func (e *engine) newFeed() *feed.Feed {

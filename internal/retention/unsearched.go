@@ -37,6 +37,12 @@ type Copies struct {
 	direct int // the number of first Holders that depend on the topic itself
 }
 
+// Unreached returns the holder for a place that has received a topic's events, but no tombstone for them. Owners' records
+// store its reason, by which it is recognized later.
+func Unreached(kind, name, topic string) Holder {
+	return Holder{kind, name, "may have data from topic " + topic + " that the erasure does not reach; delete it there"}
+}
+
 // CopiesOf returns the copies in everything that depends on a topic, directly or through derived topics. If erased is
 // set, the events were erased, and the result omits the places that apply tombstones.
 func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) Copies {
@@ -51,7 +57,6 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 		topic  string
 		erased bool
 	}
-	reason := "may have data from topic " + topic + " that the erasure does not reach; delete it there"
 	dependents := s.o.Dependents(ctx)
 	inputs := []input{{topic, erased}}
 	c.Outputs = []string{}
@@ -60,7 +65,7 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 		for _, d := range dependents(in.topic) {
 			switch {
 			case !in.erased:
-				c.Holders = append(c.Holders, Holder{d.Kind, d.Name, reason})
+				c.Holders = append(c.Holders, Unreached(d.Kind, d.Name, topic))
 			case d.Residue != "":
 				c.Holders = append(c.Holders, Holder{d.Kind, d.Name, d.Residue})
 			case d.Stalled:
@@ -82,7 +87,7 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 				c.Outputs = append(c.Outputs, o.topic)
 			}
 			if !next.erased {
-				c.Holders = append(c.Holders, Holder{HolderTopic, o.topic, reason})
+				c.Holders = append(c.Holders, Unreached(HolderTopic, o.topic, topic))
 			} else if !o.followed {
 				const lost = "has lost its source, and may have copies of streams that were removed earlier; see gesta erasures "
 				c.Former = append(c.Former, Holder{HolderTopic, o.topic, lost + topic})

@@ -1,6 +1,9 @@
 package retention
 
-import "slices"
+import (
+	"context"
+	"slices"
+)
 
 // ViewProgress reports that a view's files on one node contain nothing that the removal records of a shard up to UpTo have
 // removed from its topic. Without a topic, it describes files that may contain any.
@@ -13,6 +16,8 @@ type ViewProgress struct {
 	History uint64 `json:"history,omitempty"`
 	// AnyTopicUpTo replaces Shard and UpTo if Topic is empty. Release 0.5 ignores it.
 	AnyTopicUpTo map[uint32]uint64 `json:"any_topic_up_to,omitempty"`
+	// FromEvents is set unless the table has states, which outlast their events. Release 0.6 never sets it.
+	FromEvents bool `json:"from_events,omitempty"`
 }
 
 // mayBeIn reports whether the files of a view may contain the erased events.
@@ -48,4 +53,43 @@ func (o *clusterState) viewHolders(f *eraseResult, listed []Holder) (holders []H
 		}
 	}
 	return holders
+}
+
+// RemovalMark identifies a removal record of a shard by its entry index, which a recovery reuses in another history.
+type RemovalMark struct {
+	History uint64 `json:"history"`
+	Removal uint64 `json:"removal"`
+}
+
+// UpdatedViews returns those views of a topic's events whose files have applied the removals up to marks, by shard, on
+// every node. It returns none if a node does not answer.
+func (s *Erasures) UpdatedViews(ctx context.Context, topic string, views []string, marks map[uint32]RemovalMark) []string {
+	if s.o.ViewNodes == nil {
+		return nil
+	}
+	updated := slices.Clone(views)
+	files := s.collectFileProgress(ctx)
+	for _, node := range s.o.ViewNodes(topic) {
+		there, answers := files[node]
+		if !answers {
+			return nil
+		}
+		for _, v := range there.Views {
+			switch {
+			case v.hasApplied(topic, marks):
+			case v.View != "":
+				updated = slices.DeleteFunc(updated, func(name string) bool { return name == v.View })
+			case v.Topic == "" || v.Topic == topic: // a dropped table may have belonged to any of them
+				return nil
+			}
+		}
+	}
+	return updated
+}
+
+// hasApplied reports whether a table has only data of a topic's events that remained after the removals up to marks.
+func (v ViewProgress) hasApplied(topic string, marks map[uint32]RemovalMark) bool {
+	mark, known := marks[v.Shard]
+	isSameHistory := v.History == 0 || v.History == mark.History
+	return known && isSameHistory && v.Topic == topic && v.FromEvents && v.UpTo >= mark.Removal
 }

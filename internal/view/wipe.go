@@ -106,7 +106,7 @@ func (w *wiper) findErasures(ctx context.Context) (tables []*table) {
 // caller holds tableSet.mu.
 func (t *table) clearedUpTo(shard uint32) uint64 {
 	l := t.lanes[shard]
-	if t.progress.isSearchCleared() {
+	if t.progress.isSearchCleared() || len(t.searchTables()) == 0 {
 		return max(l.wiped, l.cleared, t.progress.Cursors[shard].Purged)
 	}
 	return max(l.wiped, l.cleared)
@@ -293,7 +293,7 @@ func (t *table) erased(view string) (all []retention.ViewProgress) {
 		if !l.started {
 			continue
 		}
-		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard}
+		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard, FromEvents: !t.plan.withState}
 		progress.History = t.progress.Cursors[shard].History
 		if !t.foreign { // the removals of another history are unrelated
 			progress.UpTo = l.wiped

@@ -78,11 +78,12 @@ func TestFirstWipeEndsReadersOnlyForAnErasure(t *testing.T) {
 	})
 }
 
-// After a deletion, the wipes of a table advance only for an erasure in its own topic.
+// After a deletion, the wipes of a table with a full-text index advance only for an erasure in its own topic.
 func TestRestartKeepsTheReceiptOfATopicWithoutViews(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.members[0]
-		c.apply("{kind: view, name: v, topic: t}\n---\n{kind: view, name: dropped, topic: u}")
+		c.apply("{kind: view, name: v, topic: t, columns: {word: type}, search: [word]}")
+		c.apply("{kind: view, name: dropped, topic: u}")
 		c.put("t", "a", "Set", "1")
 		c.put("u", "a", "Set", "1")
 		n.want("v", "select key from v", "a")

@@ -23,6 +23,8 @@ type coverage struct {
 	Outputs []string `json:"outputs,omitzero"`
 	// TypeConflict is the result of Options.TypeConflict.
 	TypeConflict string `json:"type_conflict,omitempty"`
+	// NewestRemovals has, by shard, what the views of the topic's events must apply; see eventviews.go. Release 0.6 drops it.
+	NewestRemovals map[uint32]retention.RemovalMark `json:"newest_removals,omitempty"`
 }
 
 const maxOutputs = 16
@@ -92,6 +94,10 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 		}
 		if deletions.KeylessEvents {
 			holders = append(holders, s.Erasures.CopiesOf(ctx, q.Topic, false).Holders...)
+		}
+		holders = s.withPendingViews(q.Topic, holders)
+		if len(pendingViews(q.Topic, holders)) > 0 {
+			q.Coverage.NewestRemovals = s.newestRemovals(ctx, q.Topic)
 		}
 		r.Copies = addHolders(r.Copies, holders...)
 		r.Request.Copies = addHolders(r.Request.Copies, s.unattributedCopies(ctx, q)...)

@@ -98,14 +98,14 @@ func (r *request) hasGaps() bool {
 	return len(r.Refused) > 0 || slices.ContainsFunc(r.Searches, func(q search) bool { return q.Unchecked != "" })
 }
 
-// outputsOf returns the value of coverage.Outputs for a topic, or nil.
-func (r *request) outputsOf(topic string) []string {
+// coverageOf returns the coverage of a topic's search, which is zero until that has ended.
+func (r *request) coverageOf(topic string) coverage {
 	for _, q := range r.Searches {
 		if q.Topic == topic && q.Coverage != nil {
-			return q.Coverage.Outputs
+			return *q.Coverage
 		}
 	}
-	return nil
+	return coverage{}
 }
 
 // addUnnotified adds the places that the request may not have reached.
@@ -132,7 +132,7 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 	for _, topic := range r.Topics {
 		totals := &gestav1.OwnerErasureTopic{Topic: topic}
 		p.Topics = append(p.Topics, totals)
-		lost, err := s.addErasures(ctx, p, totals, erased[topic], r.Request.outputsOf(topic))
+		lost, err := s.addErasures(ctx, p, totals, erased[topic], r.Request.coverageOf(topic).Outputs)
 		if err != nil {
 			return err
 		}
@@ -141,7 +141,11 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 			p.warn(warnUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
 		}
 	}
-	p.addRecorded(r.Copies)
+	copies := r.Copies
+	for _, topic := range r.Topics {
+		copies = s.withoutUpdatedViews(ctx, topic, r.Request.coverageOf(topic).NewestRemovals, copies)
+	}
+	p.addRecorded(copies)
 	for _, q := range r.Request.Searches {
 		if r.Request.Finished && q.Coverage == nil {
 			if err := s.coverOldSearch(ctx, &q); err != nil {

@@ -41,6 +41,7 @@ type Eraser interface {
 	Receipts(ctx context.Context, topic string, parts []retention.Part, outputs []string) ([]*gestav1.Erasure, error)
 	Deletions(ctx context.Context, topic string) (retention.Deletions, error)
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
+	UpdatedViews(ctx context.Context, topic string, views []string, marks map[uint32]retention.RemovalMark) []string
 	SinkWarnings(topic string) []retention.Warning
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
@@ -53,16 +54,18 @@ type Eraser interface {
 
 // Options holds the dependencies of a Service.
 type Options struct {
-	Meta      *meta.Meta
-	Router    *router.Router
-	Erasures  Eraser
-	Losses    retention.Losses
-	Schemas   func() event.SchemaView
-	Authorize func(caller admin.Caller, action authz.Action, topic []byte) error
-	CallPeers peer.Broadcaster
-	Limits    *limits.Limits
-	Clock     clock.Clock
-	Health    *health.Registry
+	Meta     *meta.Meta
+	Router   *router.Router
+	Erasures Eraser
+	Losses   retention.Losses
+	Schemas  func() event.SchemaView
+	// NewestRemoval returns a shard's newest removal, including every one that precedes the call.
+	NewestRemoval func(ctx context.Context, shard uint32) (retention.RemovalMark, error)
+	Authorize     func(caller admin.Caller, action authz.Action, topic []byte) error
+	CallPeers     peer.Broadcaster
+	Limits        *limits.Limits
+	Clock         clock.Clock
+	Health        *health.Registry
 	// TypeConflict describes how an entry conflicts with the declared types, as in "reads data.by, which…", or returns "".
 	TypeConflict func(resource.OwnedTopic) string
 }
