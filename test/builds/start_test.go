@@ -1,6 +1,7 @@
 package builds
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -298,5 +299,16 @@ func TestRollbackPastAStoredEventIsRefused(t *testing.T) {
 
 		old.resume(n) // a replica that was only disconnected
 		first().start(t, n)
+	})
+}
+
+func TestRenamedFieldOnAnEmptyCluster(t *testing.T) {
+	const constraint = "{kind: unique, name: email, topic: user, value: 'has(state.%s) ? state.%[1]s : state.email'}"
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		expectRefusal(t, n, first(fmt.Sprintf(constraint, "mial")).withState(2, "mail"), errs.Invalid, "did you mean mail")
+		p := first(fmt.Sprintf(constraint, "mail")).withState(2, "mail").start(t, n)
+		expectMessage(t, p.warnings, "")
+		must(t, p.change("ann", "a"))
+		p.expectDuplicate("bob", "a")
 	})
 }

@@ -6,7 +6,7 @@
 // expression on types instead of values, and skips the branches that the input cannot reach. The rules then compare what
 // each expression has found in all of its inputs:
 //
-//  1. Every path exists in some input (paths.go).
+//  1. Every path exists in some input (paths.go), or has() selects an alternative that does (alternatives.go).
 //  2. Every version of an event or state has equally many of the paths (versions.go), and a path that a version
 //     loses has a replacement (renames.go).
 //  3. Types fit their operators (operands.go), enums (enums.go) and columns (results.go).

@@ -21,7 +21,7 @@ type evaluation struct {
 
 // observations is what the rules need to know about an evaluation.
 type observations struct {
-	reads       []read
+	reads       readList
 	comparisons []comparison
 	mismatches  []Finding
 }
@@ -39,6 +39,8 @@ type read struct {
 	parent   term
 	name     string
 	presence declared.Presence
+	// hasAlternative is set if the expression reads another field in its place; see alternatives.go.
+	hasAlternative bool
 }
 
 // binding is the variable of a loop.
@@ -196,7 +198,10 @@ func (e *evaluation) call(n *filter.Syntax) value {
 	case "&&", "||":
 		return e.logical(n, n.Name == "||")
 	case "?:":
-		return e.conditional(n)
+		first := len(e.reads)
+		result := e.conditional(n)
+		e.reads[first:].markBranches(n)
+		return result
 	}
 	args := e.evalAll(n.Args)
 	if slices.ContainsFunc(args, func(v value) bool { return len(v) == 0 }) {
@@ -241,10 +246,12 @@ func (e *evaluation) logical(n *filter.Syntax, deciding bool) value {
 			return operand.result
 		}
 	}
+	first := len(e.reads)
 	for _, operand := range operands {
 		e.add(operand.observations)
 		e.requireClass(n.Name, operand.result, declared.Boolean)
 	}
+	e.reads[first:].markOperands(n, deciding)
 	if operands[0].result.is(!deciding) && operands[1].result.is(!deciding) {
 		return constant(!deciding)
 	}

@@ -12,6 +12,7 @@ import (
 
 // lookup combines the reads of one node in all inputs.
 type lookup struct {
+	// exists is set if some input has the field, or an alternative to it.
 	exists bool
 	// mayExist is set if some input can have fields that its type does not declare.
 	mayExist bool
@@ -27,7 +28,7 @@ func (l *lookup) add(e *evaluation, r read) {
 	switch {
 	case in.typ == nil:
 		l.mayExist = l.mayExist || !isSystemEvent(in.name)
-	case r.presence >= declared.Dynamic:
+	case r.exists() || r.hasAlternative:
 		l.exists = true
 	default:
 		isInherited := in.lineage.topic != "" // an earlier definition of the source may have written the field

@@ -2,6 +2,7 @@ package exprcheck
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -81,7 +82,7 @@ func TestAnotherFieldOfAnOpenSchemaDoesNotHideARename(t *testing.T) {
 
 	c = deployment{candidate: "Saved 0: {by: string}", schema: fmt.Sprintf(schema, listsNote, rename)}.catalog(t)
 	expect(t, c, "unchecked?", oldName+note)
-	expect(t, c, "unknown_field?", bothNames+note)
+	expect(t, c, "", bothNames+note)
 
 	// The migrated event also lacks a listed field, so the schema looks like a wider type of its version.
 	c = deployment{
@@ -90,4 +91,46 @@ func TestAnotherFieldOfAnOpenSchemaDoesNotHideARename(t *testing.T) {
 			"drop: [meta.by, note], set: {meta.author: data.meta.by}"),
 	}.catalog(t)
 	expect(t, c, VersionNotCovered, `value (has(data.meta.by) ? data.meta.by : "")`+note)
+}
+
+// Each form reads the old and the new name of a field. A cluster that has never seen one of them must accept it too.
+func TestOneAlternativeIsEnough(t *testing.T) {
+	const before, after = "state 1: {seat: string, n: integer}", "state 2: {place: string, n: integer}"
+	forms := []string{
+		`unique value: 'has(state.A) ? state.A : state.B'`,
+		`unique value: '!has(state.A) ? state.B : state.A'`,
+		`unique value: '"A" in state ? state["A"] : state.B'`,
+		`unique value: '[state.n, has(state.A) ? state.A.lower() : state.B.lower()]'`,
+		`unique value: 'has(state.first) ? state.first : has(state.A) ? state.A : has(state.B) ? state.B : null'`,
+		`unique value: 'has(state.A) && state.A != "" ? state.A : state.B'`,
+		`unique value: key, where: has(state.A) || has(state.B)`,
+		`unique value: key, where: 'has(state.A) && state.A != "" || has(state.B) && state.B != ""'`,
+		`states delete: '!has(state.A) && !has(state.B)', columns: {a: 'has(state.A) ? state.A : state.B'}`,
+	}
+	for _, form := range forms {
+		with := func(a, b string) string { return strings.NewReplacer("A", a, "B", b).Replace(form) }
+		for _, d := range []deployment{{running: before, candidate: after}, {candidate: after}, {candidate: before}} {
+			expect(t, d.catalog(t), "", with("place", "seat"), with("seat", "place"))
+			expect(t, d.catalog(t), UnknownField, with("plcae", "saet"))
+		}
+		findings := deployment{running: before, candidate: after}.catalog(t).Check(parse(t, with("plcae", "seat")))
+		if len(findings) == 0 || !findings[0].Fails {
+			t.Errorf("%s: got %v, want a failure for the misspelled new name", form, findings)
+		}
+	}
+}
+
+func TestTypoNextToAnAlternative(t *testing.T) {
+	c := deployment{candidate: "Saved: {place: string, n: integer, paid: boolean, user: {login: string}}"}.catalog(t)
+	expect(t, c, "", `value has(data.user.email) ? data.user.email : data.user.login`,
+		`value has(data.old) && has(data.old.place) ? data.old.place : data.place`)
+	expect(t, c, UnknownField,
+		`value has(data.plcae) ? data.plcae : null`, `value has(data.plcae) ? data.plcae : key`,
+		`value has(data.place) ? data.plcae : data.seat`, `value has(data.place) ? data.place + data.rwo : data.seat`,
+		`value has(data.seat) ? data.seat : data.place + data.rwo`, `value has(data.paid) ? data.place : data.plcae`,
+		`value has(data.tpi) ? data.n + data.tpi : data.n`, `value has(data.user.emial) ? data.user.emial : data.user.logn`,
+		`value has(data.place) && data.piad ? data.place : data.seat`, `value data.paid ? data.place : data.seat`,
+		`value has(data.plcae) || data.paid`, `value has(data.place) && has(data.plcae)`,
+		`value has(data.place) && !has(data.plcae)`, `value has(data.place) || data.piad`,
+		`value [has(data.place) ? data.place : data.seat, data.seat]`, `owners data.place, data.plcae`)
 }
