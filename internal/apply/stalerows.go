@@ -130,7 +130,30 @@ func canGoStale(x *filter.Value) bool {
 		}
 		isUnguarded = true
 	}
+	if syntax, err := filter.ParseSyntax(x.String()); err == nil {
+		for n := range syntax.All {
+			delete(fields, alternativeName(n))
+		}
+	}
 	return len(fields) > 1 && isUnguarded
+}
+
+// alternativeName returns "by" for has(data.by) ? data.by : data.author, which reads one field under either of two names.
+// It returns "" for a node of any other form.
+func alternativeName(n *filter.Syntax) string {
+	isField := func(n *filter.Syntax) bool {
+		selects := n.Form == filter.FormMember || n.Form == filter.FormHas
+		return selects && n.Args[0].Form == filter.FormVariable && n.Args[0].Name == "data"
+	}
+	if n.Form != filter.FormCall || n.Name != "?:" || n.Args[0].Form != filter.FormHas || !isField(n.Args[0]) {
+		return ""
+	}
+	tested := n.Args[0].Name
+	isOtherField := func(n *filter.Syntax) bool { return isField(n) && n.Name != tested }
+	if n.Args[1].Contains(isOtherField) || !n.Args[2].Contains(isOtherField) {
+		return ""
+	}
+	return tested
 }
 
 // isOfCapturedRow reports whether a reference is to a part of a row event, which describes the whole row.

@@ -85,10 +85,15 @@ func TestStaleRowNotes(t *testing.T) {
 		`where: 'data.n > 1 || type == "Returned"', delete: 'type == "Returned"'`:    "",
 		`where: 'key.startsWith("a")', delete: 'type == "Returned"'`:                 "",
 		`where: data.n > 1`: "",
-		`columns: {a: data.a, total: data.a * data.b, city: data.address.city}`:     "(city, total)",
-		`columns: {a: data.a * data.a, b: "sum(data.items.map(i, i.n * i.price))"}`: "",
-		`columns: {a: "has(data.a.b) ? data.a.b : null", name: data.after.name}`:    "",
-		`per_event: true, columns: {total: data.a * data.b}`:                        "",
+		`columns: {a: data.a, total: data.a * data.b, city: data.address.city}`:        "(city, total)",
+		`columns: {a: data.a * data.a, b: "sum(data.items.map(i, i.n * i.price))"}`:    "",
+		`columns: {a: "has(data.a.b) ? data.a.b : null", name: data.after.name}`:       "",
+		`columns: {a: "has(data.by) ? data.by : data.author"}`:                         "",
+		`columns: {a: "double(has(data.a) ? data.a : has(data.b) ? data.b : data.c)"}`: "",
+		`columns: {a: "(has(data.a) ? data.a : data.b) * data.c"}`:                     "(a)",
+		`columns: {a: "(has(data.a) ? data.a : 1) * data.c"}`:                          "(a)",
+		`columns: {a: "has(data.a) ? data.a + data.b : data.b"}`:                       "(a)",
+		`per_event: true, columns: {total: data.a * data.b}`:                           "",
 	} {
 		all, err := resource.Read(resource.File{Text: []byte("{kind: view, name: v, topic: t, " + fields + "}")})
 		if err != nil {
