@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"context"
 	"reflect"
 	"slices"
@@ -11,10 +12,11 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// A start needs the permissions of Attach and of ApplyResources, with three exceptions:
+// A start needs the permissions of Attach and of ApplyResources, with four exceptions:
 //
 //   - The permission to serve a kind covers the creation of its topic and the record of its types.
 //   - A definition of a view that is in use, or reveals no more than one that is, needs only the permission to query it.
+//   - Any other resource needs none if it is already stored; see isAlreadyApplied.
 //   - In a dry run, the permission to read a topic covers its kind, views and constraints.
 
 // authorizeDeclaration checks the permissions that do not depend on the completed resources. It precedes the checks
@@ -31,11 +33,49 @@ func (p *buildPlan) authorizeDeclaration(ctx context.Context) error {
 		if isIgnored || mayExist {
 			continue
 		}
+		if p.isAlreadyApplied(ctx, d) {
+			p.exempt = append(p.exempt, d)
+			continue
+		}
 		if err := p.authorizeDefinition(ctx, d); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// isAlreadyApplied reports whether a file's resource is a shared one that the start leaves as it is. It returns no error,
+// because that could describe a resource or a topic that the caller may not see.
+func (p *buildPlan) isAlreadyApplied(ctx context.Context, d *resource.Declaration) bool {
+	// If url: postgres://app:guess@db/shop were compared, the caller could try passwords until the start succeeds.
+	if isView(d) || d.HasInlineSecret() {
+		return false
+	}
+	_, exists := p.server.store.Resource(d.Kind, d.Name)
+	_, namesAnother := p.server.store.Resource(d.Kind, d.PreviousName) // which the checks would treat as replaced
+	if !exists || namesAnother {
+		return false
+	}
+	completed, err := p.complete(ctx, []*resource.Declaration{d})
+	if err == nil {
+		completed, _, err = restoreSecrets(p.server.store, completed)
+	}
+	return err == nil && !p.mayWrite(completed[0])
+}
+
+// mayWrite reports whether the start may modify the shared resource for a completed definition.
+func (p *buildPlan) mayWrite(d *resource.Declaration) bool {
+	r, exists := p.server.store.Resource(d.Kind, d.Name)
+	if !exists || !bytes.Equal(r.Version().Spec, d.Spec) {
+		return true
+	}
+	isPending := r.Version().Pending != "" // the start confirms or withdraws such a constraint
+	return isPending || p.adopts(d)
+}
+
+// isExempt reports whether authorizeDeclaration has required no permission for a shared resource.
+func (p *buildPlan) isExempt(kind, name string) bool {
+	return slices.ContainsFunc(p.exempt, func(d *resource.Declaration) bool { return d.Kind == kind && d.Name == name })
 }
 
 func (p *buildPlan) authorizeKinds(ctx context.Context) error {
@@ -61,6 +101,14 @@ func (p *buildPlan) authorizeStored(ctx context.Context) error {
 				return err
 			}
 			continue
+		}
+		if p.isExempt(d.Kind, d.Name) {
+			if !p.mayWrite(d) {
+				continue
+			}
+			if err := p.authorizeDefinition(ctx, d); err != nil { // the build's other resources have changed its completion
+				return err
+			}
 		}
 		for _, name := range []string{d.Name, d.PreviousName} {
 			if r, exists := p.server.store.Resource(d.Kind, name); exists {
@@ -117,6 +165,8 @@ func (p *buildPlan) authorizeDefinition(ctx context.Context, d *resource.Declara
 	denial.Message = "cannot apply " + describeResource(d.Kind, d.Name) + ": " + denial.Message
 	if !p.declaration.GetServes() {
 		denial.Message += "; the permission to query the view is enough once this build's handlers have started"
+	} else if !isView(d) {
+		denial.Message += "; an admin can also apply the same definition first, if it has no inline secret"
 	}
 	return &denial
 }

@@ -45,6 +45,8 @@ type buildPlan struct {
 	definitions map[string][]resource.Resource // the cache of definitionsOf
 	// files holds the build's resources as they were read, and resources those that it uses, as they are stored.
 	files, resources []*resource.Declaration
+	// exempt holds those of files for which the caller needs no permission.
+	exempt []*resource.Declaration
 	// changed holds those of resources that are not stored yet.
 	changed []*resource.Declaration
 	// abandoned holds the names of the constraints to delete; see findAbandoned.
@@ -175,7 +177,8 @@ func (p *buildPlan) checkFindings(ctx context.Context) error {
 		return nil
 	}
 	for _, f := range p.server.buildFindings(p.hello.Service, p.resources, p.kinds()) {
-		if !p.concerns(ctx, f.Kind, f.Name) {
+		isHidden := p.isExempt(f.Kind, f.Name) && !p.maySeeTypes(ctx, f.Topic)
+		if isHidden || !p.concerns(ctx, f.Kind, f.Name) {
 			continue
 		}
 		if f.Fails && f.Kind == resource.KindUnique {

@@ -50,17 +50,22 @@ func readsUntestedField(x resource.Expression) bool {
 }
 
 // adoptedSinks returns the tables of the build's own states that were applied without start, and that the build declares
-// unchanged. Storing them again only sets Resource.Started, so it needs neither a check nor a permission.
+// unchanged. Storing them again only sets Resource.Started, so it needs no check.
 func (p *buildPlan) adoptedSinks() (adopted []*resource.Declaration) {
 	for _, d := range p.resources {
-		spec, isSubscription := d.Body.(*resource.Subscription)
-		if !isSubscription || spec.StateTable() == nil || slices.Contains(p.changed, d) {
-			continue
-		}
-		r, _ := p.server.store.Resource(d.Kind, d.Name)
-		if !r.Started && slices.ContainsFunc(p.kinds(), func(k *decltypes.Kind) bool { return spec.Reads(k.Name) }) {
+		if !slices.Contains(p.changed, d) && p.adopts(d) {
 			adopted = append(adopted, d)
 		}
 	}
 	return adopted
+}
+
+// adopts reports whether a stored definition belongs in adoptedSinks.
+func (p *buildPlan) adopts(d *resource.Declaration) bool {
+	spec, isSubscription := d.Body.(*resource.Subscription)
+	if !isSubscription || spec.StateTable() == nil {
+		return false
+	}
+	r, _ := p.server.store.Resource(d.Kind, d.Name)
+	return !r.Started && slices.ContainsFunc(p.kinds(), func(k *decltypes.Kind) bool { return spec.Reads(k.Name) })
 }

@@ -49,6 +49,15 @@ func Redact(kind string, spec json.RawMessage) json.RawMessage {
 	return shown
 }
 
+// HasInlineSecret reports whether the resource spells out a credential that Redact would hide.
+func (d *Declaration) HasInlineSecret() (found bool) {
+	_, err := eachText(d.Kind, d.Spec, func(field string, t Text) Text {
+		found = found || redactValue(field, t) != t
+		return t
+	})
+	return found || err != nil
+}
+
 // RestoreSecrets replaces each redaction marker with the password from was, the current spec. It reports a problem if
 // no password is stored or the address has changed, so that a password is never sent to a different server.
 func (d *Declaration) RestoreSecrets(was json.RawMessage) (*Declaration, Problems) {

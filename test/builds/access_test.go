@@ -8,6 +8,9 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -15,6 +18,7 @@ import (
 func enforce(t *testing.T, n *testcluster.Node) map[string]string {
 	tokens := map[string]string{}
 	for role, rule := range map[string]string{
+		"admin":     "actions: [admin]",
 		"handler":   "actions: [serve], topics: [user]",
 		"blind":     "actions: [serve, manage_views], topics: [user]",
 		"app":       "actions: [serve, manage_views, read, execute], topics: [user]",
@@ -89,6 +93,73 @@ func TestPermissions(t *testing.T) {
 		expectDenial("web", b.asWebTier(), &p.tables, "manage_views")
 		expectDenial("blind", b, nil, "also requires read")
 	})
+}
+
+func TestStoredResourceNeedsNoPermission(t *testing.T) {
+	const (
+		ownership = "{kind: ownership, name: person, topics: [{topic: user, owners: [data.email]}]}"
+		hook      = "{kind: subscription, name: hook, topic: idle, to: {sqlite: {file: c.db, table: hook, upsert: {id: key}, " +
+			"columns: {a: data.a}}}}"
+	)
+	withSQLiteSinks(t, func(t *testing.T, n *testcluster.Node, _ func(name, rows string)) {
+		sink := stateSink("copies", "columns: {email: {value: state.email, type: text}}")
+		apply(t, n, "{kind: topic, name: idle}", ownership, hook, sink)
+		tokens := enforce(t, n)
+		app := func(resources ...string) build { return first(resources...).withToken(tokens["app"]) }
+		expectDenial := func(b build, text string) {
+			t.Helper()
+			expectNoChange(t, n, func() {
+				t.Helper()
+				expectError(t, b.connect(t, n).apply(nil), errs.Forbidden, text)
+			})
+		}
+		b := app(exactEmail, ownership, hook)
+		expectRehearsal(t, n, b.withToken(tokens["rehearsal"]), "")
+		expectMessage(t, b.start(t, n).resume(n).warnings, "")
+		expectNoChange(t, n, func() { b.withToken(tokens["handler"]).start(t, n) })
+
+		expectDenial(app(strings.Replace(ownership, "data.email", "key", 1)), "admin")
+		expectDenial(app(strings.Replace(ownership, "person", "people", 1)), "admin")
+		expectDenial(app(strings.Replace(ownership, "person", "people, was: person", 1)), "admin")
+		expectDenial(app(ownership, "{kind: topic, name: idle, keep: {events: 1}}"), "admin")
+		// The error for this column would list the fields of a topic.
+		expectDenial(app(strings.NewReplacer("idle", "user", "{a: data.a}", "[nope]").Replace(hook)), "admin")
+
+		expectDenial(app(sink), "admin")
+		first(sink).withToken(tokens["admin"]).start(t, n)
+		app(sink).start(t, n)
+
+		// A start can confirm or withdraw a constraint with which no build has become ready.
+		pending := second(foldedEmail) // its handler never attaches
+		must(t, pending.withToken(tokens["app"]).connect(t, n).apply(nil))
+		expectDenial(pending.withToken(tokens["handler"]), "manage_views")
+	})
+}
+
+func TestStartDoesNotConfirmAGuessedSecret(t *testing.T) {
+	for _, fields := range []string{
+		"url: 'http://ann:%s@hooks.invalid'", "url: 'http://hooks.invalid?token=%s'",
+		"url: 'http://hooks.invalid', headers: {Authorization: '%s'}",
+	} {
+		testcluster.Run(t, func(t *testing.T) {
+			n := testcluster.StartNode(t, node.WithSink("http", func(*resource.Subscription) (subscription.OpenedSink, error) {
+				return subscription.OpenedSink{}, errs.New(errs.Unavailable, "this test has no receiver")
+			}))
+			hook := func(secret string) string {
+				return "{kind: subscription, name: hook, topic: user, to: {http: {" + fmt.Sprintf(fields, secret) + "}}}"
+			}
+			_, _, err := n.Client().Apply(t.Context(), []client.Declarations{{Text: []byte(hook("right"))}}, client.Force())
+			must(t, err)
+			token := enforce(t, n)["app"]
+			right := first(hook("right")).withToken(token).connect(t, n).apply(nil)
+			wrong := first(hook("wrong")).withToken(token).connect(t, n).apply(nil)
+			expectError(t, right, errs.Forbidden, "admin")
+			if fmt.Sprint(right) != fmt.Sprint(wrong) {
+				t.Errorf("got %v for the right secret and %v for a wrong one, want the same error", right, wrong)
+			}
+			first(hook(resource.Redacted)).withToken(token).start(t, n)
+		})
+	}
 }
 
 func TestOnlyChangesAreAudited(t *testing.T) {
