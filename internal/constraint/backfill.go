@@ -18,8 +18,11 @@ import (
 )
 
 const (
-	// pageSize is the number of entities that are folded and recorded concurrently.
-	pageSize = 128
+	// The entities of a page are folded and recorded concurrently. Its size doubles after a page that took less than
+	// pageDuration, and otherwise halves. A handler that needs 0.25 s for each of 128 entities would time out.
+	minPageSize  = 4
+	maxPageSize  = 128
+	pageDuration = time.Second
 	// maxFailed is the number of failed entities at which a pass waits for a correction.
 	maxFailed = 100
 	// maxExpedited limits the keys that are remembered as recorded out of order.
@@ -43,9 +46,10 @@ type backfill struct {
 	recording, searching *background.Job
 
 	// Only run uses these fields.
-	saved   checkpoint
-	savedAt time.Time
-	fenced  uint64 // a resource version that the log records
+	saved    checkpoint
+	savedAt  time.Time
+	fenced   uint64 // a resource version that the log records
+	pageSize int    // of the next page, if it is at least minPageSize
 
 	mu         sync.Mutex
 	history    uint64 // of the log; 0 until the checkpoint is loaded
@@ -58,12 +62,20 @@ type backfill struct {
 func (b *backfill) run(ctx context.Context) {
 	poll := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval}
 	var urgent []string
+	var hadHandler bool
 	for ctx.Err() == nil {
 		_, _, resourcesChanged := b.service.store.Resources(resource.KindUnique)
 		handlersChanged := b.States.Changed()
 		for range len(b.urgent) {
 			urgent = append(urgent, <-b.urgent)
 		}
+		// A start applies its constraint just before its handler attaches. The failure in between must not count as a stall
+		// for as long as the first page takes.
+		hasHandler := b.States.Basis(b.topic) != ""
+		if hasHandler && !hadHandler {
+			b.recording.Idle()
+		}
+		hadHandler = hasHandler
 		var more, violated bool
 		recordErr := b.recording.Do(ctx, func() (err error) {
 			more, err = b.step(ctx, urgent)
@@ -241,11 +253,20 @@ func (b *backfill) recordUrgent(ctx context.Context, set *Set, keys []string) er
 
 // recordPage records the next entities, and advances c.
 func (b *backfill) recordPage(ctx context.Context, set *Set, c *checkpoint) error {
-	page, more, err := b.Log.Streams([]byte(b.topic), nil, []byte(c.After), true, pageSize) // every entity has a key
+	if c.After == "" { // a new pass may have a slower handler
+		b.pageSize = 0
+	}
+	size := max(b.pageSize, minPageSize)
+	page, more, err := b.Log.Streams([]byte(b.topic), nil, []byte(c.After), true, size) // every entity has a key
 	if err != nil {
 		return err
 	}
+	began := time.Now()
 	failed, err := b.recordAll(ctx, set, page)
+	b.pageSize = size / 2
+	if err == nil && time.Since(began) < pageDuration {
+		b.pageSize = min(2*size, maxPageSize)
+	}
 	c.Failed = append(slices.Clip(c.Failed), failed.keys...)
 	c.Checked += uint64(len(page))
 	c.AtEnd = !more || len(page) == 0

@@ -58,7 +58,7 @@ func (s *Service) RunOnLeader(ctx context.Context, l *Leader) {
 			return
 		}
 		if running[topic] == nil {
-			b := &backfill{Leader: l, service: s, topic: topic, urgent: make(chan string, pageSize)}
+			b := &backfill{Leader: l, service: s, topic: topic, urgent: make(chan string, maxPageSize)}
 			b.recording = background.NewJobWithReport(ctx, "recording the unique values of "+topic, b.reportStall)
 			b.searching = background.NewJob(ctx, "searching for duplicate values in "+topic)
 			running[topic] = b
@@ -81,7 +81,7 @@ func (s *Service) RunOnLeader(ctx context.Context, l *Leader) {
 func (l *Leader) eachCheckpoint(visit func(topic string)) error {
 	var after []byte
 	for {
-		page, more, err := l.Log.Streams([]byte(event.Unique), []byte(claim.CheckpointPrefix), after, after != nil, pageSize)
+		page, more, err := l.Log.Streams([]byte(event.Unique), []byte(claim.CheckpointPrefix), after, after != nil, maxPageSize)
 		for _, stream := range page {
 			visit(strings.TrimPrefix(string(stream.Key), claim.CheckpointPrefix))
 			after = stream.Key
