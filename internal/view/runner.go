@@ -67,6 +67,7 @@ type runner struct {
 	isBatchDue bool
 	// eventBytes is the mean size of an event's rows in the last batch. It is 0 for the shared runner.
 	eventBytes int
+	folds      foldProgress
 }
 
 // member is a table of a runner, with a copy of its cursor. Only that runner advances the original.
@@ -99,6 +100,7 @@ func (r *runner) run(ctx context.Context) {
 		case err != nil:
 			errs.LogPanic(r.o.Logger, err)
 			r.limit = max(r.limit/2, 1)
+			r.folds.fail()
 			r.scheduler.reportAttempt(members[0].lanes[r.shard], err)
 			_ = backoff.Wait(ctx)
 		case done:
@@ -191,6 +193,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if err != nil {
 		return false, err
 	}
+	r.folds = foldProgress{}
 	r.scheduler.reportAttempt(l, nil)
 	if !done {
 		return false, nil

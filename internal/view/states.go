@@ -103,6 +103,9 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		default:
 			return source.withoutData(err)
 		}
+		if source.hasHandler {
+			r.reportState(m)
+		}
 		if to.bytes > budget {
 			return errBatchTooLarge
 		}

@@ -259,7 +259,14 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 		}
 	})
 	missing, lacksHandler := errors.AsType[missingVersionError](err)
-	if lacksHandler && missing.started { // this is normal during a start, so it needs no remedy
+	switch {
+	case !lacksHandler || !missing.started:
+	case slices.Contains(want.deployment(r.o.States).StateVersions, missing.version): // it has attached since the attempt
+		err = nil
+		if m.State == stateBuilding {
+			m.Reason = "building"
+		}
+	default: // this is normal during a start, so it needs no remedy
 		err = fmt.Errorf("it needs states from a handler with state version %d", missing.version)
 	}
 	if err != nil {

@@ -38,6 +38,7 @@ type build struct {
 	token          string
 	suffix         string        // of each field's value
 	delay          time.Duration // of each task, in virtual time
+	misdeclares    string        // the key of an entity whose state has another version
 }
 
 func first(resources ...string) build {
@@ -116,6 +117,9 @@ func (b build) result(task *gestav1.Task, sessions map[uint64]*gestav1.EntitySta
 	}
 	for _, e := range task.Events {
 		state = b.fold(e.Event.Data)
+	}
+	if b.misdeclares != "" && task.Key == b.misdeclares {
+		state.Version++
 	}
 	r := &gestav1.Result{TaskId: task.Id, Kept: task.Session != 0, Revision: task.Revision + uint64(len(task.Commands))}
 	for _, c := range task.Commands {
