@@ -38,7 +38,7 @@ func TestRehearsalFindings(t *testing.T) {
 	b := newFilledBlog(t)
 	b.rehearse("-- article-handler", 0, "article: 2 entities, 2 passed rollback possible")
 	b.rehearse("--sample 1 article-handler v2 convert", 0, "1 of 2 entities, 1 passed")
-	b.rehearse("article-handler archived", 0, "rollback the running build 1.0 cannot read Archived version 0")
+	b.rehearse("article-handler archived", 0, "rollback the running build 1.0 cannot read Archived version 0", "may omit its rows")
 	b.rehearse("--allow-change article.title article-handler upper", 1, "changed 2 title (a, revision 1); increase", "!ONE")
 	b.rehearse("--allow-change article.edits --show-values article-handler v2 upper", 1, `title: "one" -> "ONE"`, "!increase")
 	b.rehearse("--allow-change article.title article-handler v2 upper", 0, "2 passed allowed 2 title")

@@ -121,7 +121,8 @@ func (p *handlerPool) setUnreadable(b *binding, unreadable string) {
 
 // warnRollbackLimits logs the events that attached builds cannot read, and sends a new handler the same warning.
 func (p *handlerPool) warnRollbackLimits(b *binding) {
-	const remedy = "entities with such events fail unless a build that reads them is attached; " +
+	const remedy = "once an entity has such an event, the queries of a build that cannot read it may omit its rows, " +
+		"and its commands fail unless a build that reads it is attached; " +
 		"deploy a build that reads an event before one that writes it"
 	limits := strings.Join(b.kind.fleet.rollbackLimits(), "; ")
 	if limits == "" {

@@ -191,7 +191,7 @@ var catalog = map[Code]Definition{
 	CommandFieldDropped:      advice(0, "entity", "deploy a build that declares the field, or stop sending it; set the kind option strict to make such commands fail"),
 	EventFieldIgnored:        advice(0, "entity", "if fold uses the field, add a version of the event instead of changing it, and increase the state version"),
 	ExpressionMismatch:       advice(1, "topic", "correct the resources; gesta apply --dry-run lists the findings of each, with their remedies"),
-	RollbackLimited:          advice(0, "entity", "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"),
+	RollbackLimited:          advice(0, "entity", "once an entity has such an event, the queries of a build that cannot read it may omit its rows; keep a build attached that reads these events, and deploy a build that reads an event before one that writes it"),
 	CommandsMissing:          warning("entity", "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"),
 	SchemaViolated:           warning("schema", "correct the producer or the schema; see gesta schemas list"),
 	NoFittingBuild:           failure("entity", "start a build of SUBJECT that writes the state version"),

@@ -82,9 +82,13 @@ func (t *table) warnings() (all []Warning) {
 		if p.Errors == maxCountedErrors {
 			count = "at least " + count
 		}
+		var ofStates string
+		if t.plan.withState {
+			ofStates = "; all values of an entity are NULL if it has an event that the view's build cannot read"
+		}
 		all = append(all, Warningf(WarnRowErrors,
-			"view %s: in %s of the rows, a value could not be computed or does not fit its type; see the column _error%s",
-			name, count, unfitAdvice(p.UnfitColumns)))
+			"view %s: in %s of the rows, a value could not be computed or does not fit its type, so queries that filter or "+
+				"join on it may omit those rows; see the column _error%s%s", name, count, ofStates, unfitAdvice(p.UnfitColumns)))
 	}
 	if p.Unmatched > 0 {
 		all = append(all, Warningf(WarnSkippedEvents,

@@ -49,6 +49,9 @@ func (c *entitiesListCmd) Run(a *command.App) error {
 		for _, limit := range k.RollbackLimits {
 			a.Note("a rollback of %s is limited: %s", k.Name, limit)
 		}
+		if len(k.RollbackLimits) > 0 {
+			a.Note("once an entity has such data, the queries of a build that cannot read it may omit its rows")
+		}
 	}
 	switch {
 	case len(kinds) > 0:

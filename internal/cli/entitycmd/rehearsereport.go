@@ -313,7 +313,9 @@ func (r *rehearsalReport) print(a *command.App, asJSON bool) error {
 		row("rollback", 0, limit)
 	}
 	switch {
-	case len(r.RollbackLimits) > 0 || r.Kind == "":
+	case len(r.RollbackLimits) > 0:
+		row("", 0, "  once an entity has such data, the running build's queries may omit its rows")
+	case r.Kind == "":
 	case r.Result == resultFailed && len(r.RunningVersions) > 0: // the candidate may itself be a rollback
 		row("rollback", 0, r.Rollback+" to the running build, but do not deploy this candidate")
 	default:
