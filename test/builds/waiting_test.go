@@ -70,7 +70,7 @@ func TestHungHandlerFailsAStart(t *testing.T) {
 func TestBatchThatAlwaysFailsFailsAStart(t *testing.T) {
 	onNode(t, func(t *testing.T, n *testcluster.Node) {
 		storeUsers(t, n, 8)
-		b := second(nickView)
+		b := second(nickView).slowly()
 		b.misdeclares = "u7"
 		expectError(t, b.attachLate(t, n).awaitReady(), errs.Invalid, "view users")
 	})
