@@ -360,6 +360,44 @@ def test_fold_that_only_copies_a_bound_receives_it():
     assert entity.decode_state(stored(b'{"x":[1]}')).x.maxlen == 2
 
 
+def is_unbounded(items):
+    return items.maxlen is None
+
+
+def with_comment(state, _):
+    return state  # x.maxlen is 2
+
+
+def with_function_in_comment(state, _):
+    # There is no need to call is_unbounded.
+    return state
+
+
+def with_guard(state, _):
+    if state.x.maxlen is not None and len(state.x) == state.x.maxlen:
+        state.x.popleft()
+    return state
+
+
+def with_repair_after_hash_sign(state, _):
+    return None if state == "#" or state.x.maxlen is None else state
+
+
+@pytest.mark.parametrize(
+    ("fold", "maxlen"),
+    [
+        (with_comment, 2),
+        (with_function_in_comment, 2),
+        (with_guard, 2),
+        (lambda state, _: state, 2),  # x.maxlen is 2
+        (with_repair_after_hash_sign, None),
+    ],
+)
+def test_comments_and_guards_are_not_repairs(fold, maxlen):
+    cls = record("dataclass", deque[int], default_factory=lambda: deque(maxlen=2))
+    assert counter(state=cls, fold=fold).decode_state(stored(b'{"x":[1]}')).x.maxlen == maxlen
+
+
 def test_setting_that_cannot_be_compared_does_not_fail_a_snapshot():
     class Factory:
         __hash__ = None

@@ -7,15 +7,18 @@ warning.
 
 import contextlib
 import inspect
+import io
 import re
 import sys
+import tokenize
 from collections import defaultdict, deque
 from collections.abc import Collection
 from types import FunctionType
 from typing import Any
 
 _LIBRARIES = {"gestadb", "pydantic", *sys.stdlib_module_names}
-_ASSERTION = re.compile(r"\bassert .*")
+# These expect an intact collection. For example, `if x.maxlen is not None: check(x)` repairs nothing.
+_NOT_A_REPAIR = re.compile(r"\bassert .*|\.maxlen\s+is\s+not\s+None\b")
 _CLASS_TEST = re.compile(r"\bisinstance\([^,]+,([^)]+)\)")
 _EXACT_CLASS_TEST = re.compile(r"(?:\btype\(.+?\)|\.__class__) (?:is not|is|==|!=) ([\w.]+)")
 _ATTRIBUTE_TEST = re.compile(r"""\b(?:has|get)attr\([^,]+,\s*["'](\w+)""")
@@ -29,7 +32,7 @@ class Repairs:
     """The tests in some functions, and in the functions and the methods of `classes` that they name."""
 
     def __init__(self, functions: Collection[Any], classes: Collection[type]) -> None:
-        source = _ASSERTION.sub("", _reachable_source(functions, classes))
+        source = _NOT_A_REPAIR.sub("", _reachable_source(functions, classes))
         self._classes = _words(" ".join(_CLASS_TEST.findall(source)))
         self._exact_classes = _words(" ".join(_EXACT_CLASS_TEST.findall(source)))
         self._attributes = set(_ATTRIBUTE_TEST.findall(source))
@@ -51,6 +54,16 @@ def _words(source: str) -> set[str]:
     return set(re.findall(r"\w+", source))
 
 
+def _without_comments(source: str) -> str:
+    lines = source.split("\n")
+    with contextlib.suppress(tokenize.TokenError, SyntaxError):  # the lines of a lambda may be a partial statement
+        for token in tokenize.generate_tokens(io.StringIO(source).readline):
+            if token.type == tokenize.COMMENT:
+                row, column = token.start
+                lines[row - 1] = lines[row - 1][:column].rstrip()
+    return "\n".join(lines)
+
+
 def _reachable_source(functions: Collection[Any], classes: Collection[type]) -> str:
     sources: dict[FunctionType, str] = {}
     methods = [vars(base) for cls in classes for base in cls.__mro__]
@@ -63,7 +76,7 @@ def _reachable_source(functions: Collection[Any], classes: Collection[type]) -> 
                 continue
             if function.__module__.partition(".")[0] in _LIBRARIES:
                 continue
-            sources[function] = inspect.getsource(function.__code__)
+            sources[function] = _without_comments(inspect.getsource(function.__code__))
             names = _words(sources[function])
             pending += [scope[name] for scope in (function.__globals__, *methods) for name in names if name in scope]
             pending += [cell.cell_contents for cell in function.__closure__ or ()]
