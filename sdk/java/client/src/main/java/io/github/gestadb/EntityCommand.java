@@ -20,21 +20,35 @@ public final class EntityCommand<S> {
     final ExecuteRequest proto;
     final StateDecoder<S> states;
 
-    /** The data that a started client sends. */
-    private final Payload sorted;
+    /** Has the data that a started client sends. */
+    private final Undeclared encoded;
 
-    private EntityCommand(ExecuteRequest.Builder request, StateDecoder<S> states, Payload sorted) {
+    private EntityCommand(ExecuteRequest.Builder request, StateDecoder<S> states, Undeclared encoded) {
         this.proto = request.build();
         this.states = states;
-        this.sorted = sorted;
+        this.encoded = encoded;
     }
 
     private EntityCommand<S> with(ExecuteRequest.Builder request) {
-        return new EntityCommand<>(request, states, sorted);
+        return new EntityCommand<>(request, states, encoded);
     }
 
     Payload payload(boolean started) {
-        return started ? sorted : proto.getPayload();
+        if (!started) {
+            return proto.getPayload();
+        }
+        checkForStart();
+        return encoded.sorted();
+    }
+
+    /**
+     * Throws if a started client must not send the command. It is not part of the API.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know this standard tag.
+    public void checkForStart() {
+        encoded.checkForStart();
     }
 
     /** Returns a command for a kind whose definition the caller lacks, with any data that {@link Data#of} accepts. */
@@ -54,7 +68,7 @@ public final class EntityCommand<S> {
                 .setCommand(Wire.text("name", name))
                 .setAsJson(states.asJson() && !(data instanceof Message));
         Undeclared encoded = Codec.encodeUndeclared(data);
-        return new EntityCommand<>(request.setPayload(encoded.payload(false)), states, encoded.sorted());
+        return new EntityCommand<>(request.setPayload(encoded.payload(false)), states, encoded);
     }
 
     /** Sets the idempotency key. A duplicate returns the first outcome. */

@@ -35,7 +35,7 @@ public final class Scenario<S, C, E> {
     public static <S, C, E> Scenario<S, C, E> given(Entity<S, C, E> entity, E... events) {
         Definition<S, C, E> kind = Definition.of(entity);
         var stored = Stream.of(events)
-                .map(event -> kind.encodeEvent(event).encoded())
+                .map(event -> kind.encodeEvent(event, false).encoded())
                 .toList();
         return new Scenario<>(new History<>(kind, "key", stored), History.START);
     }
@@ -89,7 +89,7 @@ public final class Scenario<S, C, E> {
 
         /** Asserts that the command was accepted with exactly these actions. */
         public Then thenActions(Action... actions) {
-            var expected = Stream.of(actions).map(action -> after.kind().encodeAction(action, after.key()));
+            var expected = Stream.of(actions).map(action -> after.kind().encodeAction(action, after.key(), false));
             return check("the actions", expected.toList(), accepted().getActionsList());
         }
 

@@ -88,6 +88,9 @@ public abstract class Codec<T> {
     /** Encodes a value. The paths in errors start with {@code root}. */
     public abstract Encoded<T> encode(String root, T value);
 
+    /** Throws if a started client must not write a value that has been encoded. */
+    public void checkForStart(String root, T value) {}
+
     public abstract T decode(String contentType, ByteString data);
 
     /** Encodes an entity's state, whose collections are read into those of the initial state. */

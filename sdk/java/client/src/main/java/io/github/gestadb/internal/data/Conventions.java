@@ -38,10 +38,10 @@ final class Conventions extends JacksonAnnotationIntrospector {
     @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "_gesta_type")
     private interface Tagged {}
 
-    private final boolean refusesConverters;
+    private final Jackson2.Refuse refuse;
 
-    Conventions(boolean refusesConverters) {
-        this.refusesConverters = refusesConverters;
+    Conventions(Jackson2.Refuse refuse) {
+        this.refuse = refuse;
     }
 
     @Override
@@ -60,7 +60,7 @@ final class Conventions extends JacksonAnnotationIntrospector {
         // The keyUsing of a class that is not a map applies where the class is a key.
         boolean hasParts = !(element instanceof AnnotatedClass) || Containers.includes(element.getRawType());
         for (var part : hasParts ? List.of(Jackson2.VALUE, Jackson2.CONTENT, Jackson2.KEYS) : List.of(Jackson2.VALUE)) {
-            Object refusal = refusal(element, part);
+            Object refusal = Jackson2.refusal(element, part, refuse);
             if (refusal != null) {
                 return refusal;
             }
@@ -72,23 +72,19 @@ final class Conventions extends JacksonAnnotationIntrospector {
     public @Nullable Object findKeySerializer(MapperConfig<?> config, Annotated element) {
         reportIgnored(element);
         Object own = super.findKeySerializer(config, element);
-        return own == null ? refusal(element, Jackson2.KEYS) : own;
+        return own == null ? Jackson2.refusal(element, Jackson2.KEYS, refuse) : own;
     }
 
     @Override
     public @Nullable Object findNullSerializer(MapperConfig<?> config, Annotated element) {
         Object own = super.findNullSerializer(config, element);
-        return own == null ? refusal(element, Jackson2.NULLS) : own;
+        return own == null ? Jackson2.refusal(element, Jackson2.NULLS, refuse) : own;
     }
 
     @Override
     public @Nullable Object findDeserializer(MapperConfig<?> config, Annotated element) {
         reportIgnored(element);
         return super.findDeserializer(config, element);
-    }
-
-    private @Nullable Object refusal(Annotated element, List<String> part) {
-        return refusesConverters ? Jackson2.refusal(element, part) : null;
     }
 
     private static void reportIgnored(Annotated element) {

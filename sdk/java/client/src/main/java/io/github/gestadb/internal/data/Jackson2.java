@@ -2,7 +2,11 @@ package io.github.gestadb.internal.data;
 
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
+import java.time.temporal.TemporalAccessor;
+import java.time.temporal.TemporalAmount;
+import java.util.Calendar;
 import java.util.Collections;
+import java.util.Date;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +14,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
+import tools.jackson.databind.JavaType;
 import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.ValueSerializer;
 import tools.jackson.databind.annotation.JsonPOJOBuilder;
@@ -19,6 +24,7 @@ import tools.jackson.databind.introspect.Annotated;
 import tools.jackson.databind.introspect.AnnotatedClass;
 import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.ser.std.ToStringSerializer;
+import tools.jackson.databind.util.ClassUtil;
 
 /**
  * Interprets the annotations of Jackson 2's databind package, which Jackson 3 does not see. It uses reflection, because
@@ -33,15 +39,37 @@ final class Jackson2 {
     static final List<String> KEYS = List.of("keyUsing");
     static final List<String> NULLS = List.of("nullsUsing");
 
+    private static final List<Class<?>> NUMBERS_AND_TIMES =
+            List.of(Number.class, TemporalAccessor.class, TemporalAmount.class, Date.class, Calendar.class);
+
+    /** Whether a mapper has ignored a serializer that a started client refuses. Most programs have none. */
+    private static volatile boolean anyTolerated;
+
+    /** Which of Jackson 2's converters and serializers a mapper refuses to ignore. */
+    enum Refuse {
+        NONE,
+        /** Tolerates the serializers of numbers and times, which usually only format them. */
+        WITHOUT_START,
+        WITH_START
+    }
+
     private Jackson2() {}
 
+    static boolean anyTolerated() {
+        return anyTolerated;
+    }
+
     /** Returns a serializer that fails, if only Jackson 2 would convert this part of a class or a property. */
-    static @Nullable ValueSerializer<Object> refusal(Annotated element, List<String> part) {
-        Map<String, Object> old = attributes(element, "JsonSerialize");
+    static @Nullable ValueSerializer<Object> refusal(Annotated element, List<String> part, Refuse refuse) {
+        Map<String, Object> old = refuse == Refuse.NONE ? Map.of() : attributes(element, "JsonSerialize");
         for (String attribute : part) {
             if (old.get(attribute) instanceof Class<?> converter
                     && !isFormat(converter, element)
                     && !hasCounterpart(element, part)) {
+                if (refuse == Refuse.WITHOUT_START && serializesNumberOrTime(attribute, element.getType())) {
+                    anyTolerated = true;
+                    continue;
+                }
                 return new Refusing("Jackson 2's @JsonSerialize(" + attribute + " = " + converter.getSimpleName()
                         + ".class) would be ignored, because the SDK uses Jackson 3; add @JsonSerialize and"
                         + " @JsonDeserialize from tools.jackson.databind.annotation with equivalent converters");
@@ -55,6 +83,23 @@ final class Jackson2 {
         boolean number = element.getRawType().isPrimitive() || Number.class.isAssignableFrom(element.getRawType());
         return converter.getName().startsWith("com.fasterxml.jackson.datatype.jsr310.")
                 || (number && converter.getName().equals("com.fasterxml.jackson.databind.ser.std.ToStringSerializer"));
+    }
+
+    private static boolean serializesNumberOrTime(String attribute, JavaType annotated) {
+        return switch (attribute) {
+            case "using", "nullsUsing" -> isNumberOrTime(annotated);
+            case "contentUsing" -> annotated.hasContentType() && isNumberOrTime(annotated.getContentType());
+            case "keyUsing" -> isNumberOrTime(annotated.isMapLikeType() ? annotated.getKeyType() : annotated);
+            default -> false;
+        };
+    }
+
+    private static boolean isNumberOrTime(JavaType type) {
+        if (type.isReferenceType()) { // such as Optional
+            return isNumberOrTime(type.getReferencedType());
+        }
+        Class<?> boxed = type.isPrimitive() ? ClassUtil.wrapperType(type.getRawClass()) : type.getRawClass();
+        return NUMBERS_AND_TIMES.stream().anyMatch(base -> base.isAssignableFrom(boxed));
     }
 
     private static boolean hasCounterpart(Annotated element, List<String> part) {

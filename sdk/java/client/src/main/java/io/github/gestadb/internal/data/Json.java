@@ -66,7 +66,7 @@ public final class Json {
     private static final List<JacksonModule> KOTLIN = kotlinModule();
     private static final Map<Object, JacksonModule> MODULES = new LinkedHashMap<>();
     private static final List<Runnable> CACHE_RESETS = new CopyOnWriteArrayList<>();
-    private static volatile JsonMapper mapper = createStrict(List.of(), true);
+    private static volatile JsonMapper mapper = createStrict(List.of(), Jackson2.Refuse.WITHOUT_START);
     private static volatile JsonMapper lenientMapper = createLenient(List.of());
 
     private Json() {}
@@ -85,7 +85,7 @@ public final class Json {
         Map<Object, JacksonModule> modules = new LinkedHashMap<>(MODULES);
         added.forEach(module -> modules.put(module.getRegistrationId(), module));
         lenientMapper = createLenient(modules.values());
-        mapper = createStrict(modules.values(), true);
+        mapper = createStrict(modules.values(), Jackson2.Refuse.WITHOUT_START);
         MODULES.putAll(modules);
         CACHE_RESETS.forEach(Runnable::run);
     }
@@ -113,12 +113,12 @@ public final class Json {
         return storedFormat().addModules(KOTLIN).addModules(modules).build();
     }
 
-    /** Creates a mapper that ignores Jackson 2's converters instead of refusing them. */
-    static synchronized JsonMapper createUnconverted() {
-        return createStrict(MODULES.values(), false);
+    /** Creates a mapper that differs from the current one only in what it refuses of Jackson 2. */
+    static synchronized JsonMapper createRefusing(Jackson2.Refuse refuse) {
+        return createStrict(MODULES.values(), refuse);
     }
 
-    private static JsonMapper createStrict(Collection<JacksonModule> modules, boolean refusesConverters) {
+    private static JsonMapper createStrict(Collection<JacksonModule> modules, Jackson2.Refuse refuse) {
         var properties = new SimpleModule("gesta-properties")
                 .setSerializerModifier(new ReadableProperties())
                 .setDeserializerModifier(new RequiredPrimitives());
@@ -127,7 +127,7 @@ public final class Json {
                 .setSerializerModifier(new StableOrder())
                 .addAbstractTypeMapping(Set.class, LinkedHashSet.class);
         return storedFormat()
-                .annotationIntrospector(new Conventions(refusesConverters))
+                .annotationIntrospector(new Conventions(refuse))
                 // The deserializers of an earlier module wrap those of a later one.
                 .addModules(properties, formats, ExactScalars.module(), collections, BeanDefaults.module())
                 .addModules(KOTLIN)

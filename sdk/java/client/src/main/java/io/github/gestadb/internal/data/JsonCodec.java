@@ -7,6 +7,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.github.gestadb.GestaException;
 import io.github.gestadb.v1.CommandFields;
 import io.github.gestadb.v1.Payload;
+import java.io.OutputStream;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
@@ -23,10 +24,13 @@ import tools.jackson.databind.ObjectWriter;
 final class JsonCodec extends Codec<Object> {
     private static final Function<Class<?>, Shape> SHAPES = Json.cache(Shape::of);
     private static final Function<Class<?>, ObjectWriter> UNCONVERTED =
-            Json.cache(type -> Json.createUnconverted().writerFor(type));
+            Json.cache(type -> Json.createRefusing(Jackson2.Refuse.NONE).writerFor(type));
+    private static final Function<Class<?>, ObjectWriter> REFUSING =
+            Json.cache(unused -> Json.createRefusing(Jackson2.Refuse.WITH_START).writer());
     private static final Function<Class<?>, JsonCodec> STARTED = Json.cache(type -> new JsonCodec(type, true));
 
     private final Class<?> type;
+    private final boolean started;
     private final ObjectReader reader;
     private final ObjectReader commandReader;
     private final ObjectWriter writer;
@@ -37,6 +41,7 @@ final class JsonCodec extends Codec<Object> {
 
     private JsonCodec(Class<?> type, boolean started) {
         this.type = type;
+        this.started = started;
         this.reader = Json.mapper().readerFor(type).withAttribute(StableOrder.STARTED, started);
         this.commandReader = reader.withAttribute(RequiredPrimitives.ENFORCED, true);
         this.writer = Json.mapper().writerFor(type).withAttribute(StableOrder.STARTED, started);
@@ -57,8 +62,28 @@ final class JsonCodec extends Codec<Object> {
         var unsorted = new AtomicBoolean();
         Payload plain = encode(writer.withAttribute(StableOrder.UNSORTED, unsorted), "data", value, null)
                 .payload();
-        return new Undeclared(
-                plain, unsorted.get() ? started().encode("data", value).payload() : plain);
+        Payload sorted = unsorted.get() ? started().encode("data", value).payload() : plain;
+        return new Undeclared(plain, sorted, refusalWithStart("data", value));
+    }
+
+    @Override
+    public void checkForStart(String root, Object value) {
+        GestaException refusal = refusalWithStart(root, value);
+        if (refusal != null) {
+            throw refusal;
+        }
+    }
+
+    /** Returns the error with which a started client refuses a value. Call it after encoding the value. */
+    private static @Nullable GestaException refusalWithStart(String root, Object value) {
+        try {
+            if (Jackson2.anyTolerated()) {
+                REFUSING.apply(Object.class).writeValue(OutputStream.nullOutputStream(), value);
+            }
+            return null;
+        } catch (JacksonException e) {
+            return Json.invalid(root, e);
+        }
     }
 
     private Encoded<Object> encode(ObjectWriter output, String root, Object value, @Nullable Supplier<?> initialState) {
@@ -92,7 +117,8 @@ final class JsonCodec extends Codec<Object> {
             verifyElements("data", container);
             Json.mapper().readTree(json); // refuses keys that collide
             Payload plain = payload(json);
-            return new Undeclared(plain, unsorted.get() ? writeSorted(container) : plain);
+            Payload sorted = unsorted.get() ? writeSorted(container) : plain;
+            return new Undeclared(plain, sorted, refusalWithStart("data", container));
         } catch (JacksonException e) {
             throw Json.invalid("data", e);
         }
@@ -140,7 +166,11 @@ final class JsonCodec extends Codec<Object> {
 
     @Override
     public Encoded<Object> encodeState(Object state, Supplier<Object> initial) {
-        return encode(writer, "state", state, initial);
+        Encoded<Object> encoded = encode(writer, "state", state, initial);
+        if (started) {
+            checkForStart("state", state);
+        }
+        return encoded;
     }
 
     @Override

@@ -35,7 +35,7 @@ final class VariantTags {
         Payload tagged = JsonCodec.writeSorted(replaced);
         return tagged.equals(untagged.sorted())
                 ? untagged
-                : new Undeclared(untagged.plain(), untagged.sorted(), tagged, tags.variant);
+                : new Undeclared(untagged.plain(), untagged.sorted(), tagged, tags.variant, untagged.refusal());
     }
 
     static void warnOfOmission(Class<?> variant) {

@@ -253,13 +253,17 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
     }
 
     @SuppressWarnings("unchecked") // The copy has the event's class.
-    public Emitted<E> encodeEvent(E event) {
+    public Emitted<E> encodeEvent(E event, boolean started) {
         Class<?> type = Types.of(event);
         if (!parts.folds().containsKey(type)) {
             throw Wire.invalid("type", type.getName() + " is not an event of " + kind());
         }
         Name name = requireNonNull(names.get(type));
-        var value = Codec.<Object>of(type).encode(name.name(), event);
+        Codec<Object> codec = Codec.of(type);
+        var value = codec.encode(name.name(), event);
+        if (started) {
+            codec.checkForStart(name.name(), event);
+        }
         return new Emitted<>(event(name, value.payload()), (E) value.copy());
     }
 
@@ -352,7 +356,7 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
     }
 
     /** Encodes an action of the entity with the given key. */
-    public io.github.gestadb.v1.Action encodeAction(Action action, String key) {
+    public io.github.gestadb.v1.Action encodeAction(Action action, String key, boolean started) {
         var encoded = io.github.gestadb.v1.Action.newBuilder().setName(Wire.text("name", action.name()));
         if (!(action instanceof Action.Send send)) {
             return encoded.setCancel(true).build();
@@ -368,6 +372,9 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
         }
         if (command.kind().equals(kind()) && !commands.containsKey(command.name())) {
             throw Wire.invalid("actions", kind() + " has no command " + command.name());
+        }
+        if (started) {
+            command.checkForStart();
         }
         encoded.getSendBuilder()
                 .setKind(command.kind())

@@ -198,11 +198,11 @@ public final class Session<S, C, E> {
             Decision.Accepted<? extends E> accepted, CommandContext context, Acceptance.Builder acceptance) {
         List<E> copies = new ArrayList<>();
         for (E event : accepted.events()) {
-            var emitted = kind.encodeEvent(event);
+            var emitted = kind.encodeEvent(event, started);
             acceptance.addEvents(kind.withAttributes(emitted, context));
             copies.add(emitted.copy());
         }
-        accepted.actions().forEach(action -> acceptance.addActions(kind.encodeAction(action, key)));
+        accepted.actions().forEach(action -> acceptance.addActions(kind.encodeAction(action, key, started)));
         accepted.reply().ifPresent(reply -> acceptance.setReply(Codec.encodeReply(reply, started)));
         acceptance.setDelete(accepted.deletes());
         return copies;

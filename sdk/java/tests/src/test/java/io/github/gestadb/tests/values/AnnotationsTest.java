@@ -21,21 +21,28 @@ import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import com.fasterxml.jackson.databind.ser.std.NullSerializer;
 import com.fasterxml.jackson.databind.util.StdConverter;
 import com.google.gson.annotations.SerializedName;
+import io.github.gestadb.Action;
 import io.github.gestadb.Data;
 import io.github.gestadb.Decision;
+import io.github.gestadb.EntityCommand;
 import io.github.gestadb.GestaException;
 import io.github.gestadb.JacksonModules;
+import io.github.gestadb.internal.data.Codec;
 import io.github.gestadb.internal.entity.Definition;
 import io.github.gestadb.internal.entity.Session;
 import io.github.gestadb.v1.Command;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
+import java.math.BigDecimal;
+import java.time.Duration;
+import java.time.Instant;
 import java.time.LocalDate;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import tools.jackson.core.JsonGenerator;
@@ -129,7 +136,15 @@ class AnnotationsTest {
         record Text(@JsonValue @JsonSerialize(using = NullSerializer.class) String text) {}
         record Wrapped(Text value) {}
         record Unrelated(@Scrambled @tools.jackson.databind.annotation.JsonSerialize(as = String.class) String value) {}
+        record Converted(@JsonSerialize(converter = Scramble.class) int value) {}
+        record Flag(@JsonSerialize(using = NullSerializer.class) boolean value) {}
+        record Numbers(@JsonSerialize(using = NullSerializer.class) List<Integer> value) {}
+        record Names(@JsonSerialize(keyUsing = NullSerializer.class) Map<String, Integer> value) {}
         for (Object value : List.of(
+                new Converted(1),
+                new Flag(true),
+                new Numbers(List.of(1)),
+                new Names(Map.of("secret", 1)),
                 new Component("secret"),
                 new Contents(List.of("secret")),
                 new Keys(Map.of("secret", "")),
@@ -148,6 +163,48 @@ class AnnotationsTest {
             assertTrue(error.getMessage().contains("tools.jackson.databind.annotation"), error.getMessage());
             assertFalse(error.getMessage().contains("secret"), error.getMessage());
         }
+    }
+
+    @Test
+    void onlyWarnsAboutASerializerOnANumberOrATime() {
+        record Entry(
+                @JsonSerialize(using = NullSerializer.class) BigDecimal amount,
+                @JsonSerialize(using = NullSerializer.class) long count,
+                @JsonSerialize(using = NullSerializer.class) Optional<Duration> delay,
+                @JsonSerialize(keyUsing = NullSerializer.class, contentUsing = NullSerializer.class)
+                        Map<LocalDate, Integer> days,
+                @JsonSerialize(nullsUsing = NullSerializer.class) Instant at) {}
+        var days = Map.of(LocalDate.EPOCH, 2);
+        var entry = new Entry(new BigDecimal("10.5"), 1, Optional.of(Duration.ZERO), days, Instant.EPOCH);
+        assertEquals(
+                "{\"amount\":\"10.5\",\"count\":1,\"delay\":\"PT0S\",\"days\":{\"1970-01-01\":2},"
+                        + "\"at\":\"1970-01-01T00:00:00Z\"}",
+                Data.of(entry).text());
+        assertEquals(entry, Handler.reload(() -> entry, entry));
+        log.assertWarnings("JsonSerialize on amount, at, count, days, delay");
+    }
+
+    @Test
+    void aStartedClientRefusesASerializerOnANumber() {
+        record Price(@JsonSerialize(using = NullSerializer.class) int value) {}
+        var price = new Price(1);
+        var kind = Definition.of(Handler.builder(() -> price)
+                .sends("other")
+                .fold(Price.class, (state, event) -> event)
+                .build());
+        var send = Action.send(EntityCommand.of("other", "key", "Set", price));
+        List<Consumer<Boolean>> writes = List.of(
+                started -> kind.encodeState(price, 1, started),
+                started -> kind.encodeEvent(price, started),
+                started -> kind.encodeAction(send, "key", started),
+                started -> Codec.encodeReply(price, started),
+                started -> Codec.encodeUndeclared(List.of(price)).payload(started));
+        for (var write : writes) {
+            write.accept(false);
+            var error = assertThrows(GestaException.class, () -> write.accept(true));
+            assertTrue(error.details().get("field").endsWith(".value"), error.getMessage());
+        }
+        assertFalse(kind.isComplete(kind.encodeExistingState(price, 1, true)), "the server would store the state");
     }
 
     @Test
