@@ -79,9 +79,7 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 			return res, nil
 		}
 		k.retrying = true
-		if k.implicit && isUnknownField(err) {
-			l.client.pauseImplicitFields()
-			k.removeImplicitFields()
+		if isUnknownField(err) && l.client.adaptToOlderNode(k) {
 			k.state = callNew
 			k.err = nil
 			continue

@@ -105,8 +105,9 @@ type Client struct {
 	build          *startedBuild // nil unless Start has created the client
 	closeOnce      sync.Once
 
-	cluster          string                    // see clusterKey
-	fieldsRejectedAt atomic.Pointer[time.Time] // when a node last rejected an implicit field
+	cluster             string         // see clusterKey
+	implicitFields      optionalFields // strict and state_version
+	transactionVersions optionalFields // state_version in a transaction
 }
 
 // New returns a client that connects on first use. It returns [CodeInvalid] for invalid options. If

@@ -36,7 +36,8 @@ type Command struct {
 	// supports it, while this process serves the command with all fields of Payload, using the same [Options.Addrs].
 	Strict bool
 	// StateVersion, if not nil, is the preferred version of the state that ReturnState requests; see [InStateVersion].
-	// For a command from [Entity.Command], the default is the version of the entity.
+	// For a command from [Entity.Command], the default is the version of the entity. A client from [Start] prefers that
+	// version even without ReturnState, and defaults to the version of its own build for other commands.
 	StateVersion *uint32
 
 	changed        *changedPayload

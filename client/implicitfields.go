@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +15,8 @@ import (
 )
 
 // The client sets two request fields by itself, so that a call reaches a build that fits it: strict, if this process
-// serves the command with all of its fields, and state_version, if a definition will decode the state. Older nodes
-// reject both, and the call is then repeated without them.
+// serves the command with all of its fields, and state_version, if a definition will decode the state or the client is
+// started. Older nodes reject both, and the call is then repeated without them.
 
 // olderNodeInterval is how long a client omits the implicit fields after a node has rejected them.
 const olderNodeInterval = 10 * time.Second
@@ -76,7 +77,7 @@ func (b *localBuild) remove() {
 func (c *Client) impliesStrict(command *Command) bool {
 	for _, b := range loadLocalBuilds() {
 		if b.cluster == c.cluster && !b.onOlderNode.Load() && b.kinds[command.Kind][command.Name].covers(&command.Payload) {
-			return c.sendsImplicitFields()
+			return c.implicitFields.isEnabled()
 		}
 	}
 	return false
@@ -85,23 +86,37 @@ func (c *Client) impliesStrict(command *Command) bool {
 // addImplicitFields sets the implicit fields of a command. It reports whether they are all that an older node would
 // reject.
 func (c *Client) addImplicitFields(command *Command) (optional bool) {
+	if !command.ReturnState && c.build == nil {
+		command.StateVersion = nil
+	}
 	explicit := command.Strict || command.StateVersion != nil
 	command.Strict = command.Strict || c.impliesStrict(command)
-	if command.ReturnState && command.StateVersion == nil && c.sendsImplicitFields() {
-		command.StateVersion = command.definedVersion
+	if c.implicitFields.isEnabled() {
+		command.StateVersion = c.preferredVersion(command)
 	}
 	return !explicit && (command.Strict || command.StateVersion != nil)
 }
 
-func (c *Client) sendsImplicitFields() bool {
-	rejected := c.fieldsRejectedAt.Load()
+// preferredVersion returns the state version of the build that should decide a command, or nil if any will do.
+func (c *Client) preferredVersion(command *Command) *uint32 {
+	switch {
+	case c.build != nil:
+		return cmp.Or(command.StateVersion, command.definedVersion, c.build.stateVersions[command.Kind])
+	case command.ReturnState:
+		return cmp.Or(command.StateVersion, command.definedVersion)
+	}
+	return nil
+}
+
+// optionalFields records when a node last rejected a group of fields. It is safe for concurrent use.
+type optionalFields struct{ rejectedAt atomic.Pointer[time.Time] }
+
+func (f *optionalFields) isEnabled() bool {
+	rejected := f.rejectedAt.Load()
 	return rejected == nil || time.Since(*rejected) >= olderNodeInterval
 }
 
-func (c *Client) pauseImplicitFields() {
-	now := time.Now()
-	c.fieldsRejectedAt.Store(&now)
-}
+func (f *optionalFields) pause() { f.rejectedAt.Store(new(time.Now())) }
 
 // isUnknownField reports whether a node has rejected a request because it does not know one of its fields.
 func isUnknownField(err error) bool {
@@ -111,6 +126,35 @@ func isUnknownField(err error) bool {
 	}
 	_, ok = e.Details["field"]
 	return ok
+}
+
+// adaptToOlderNode removes the newest optional fields from a rejected call, and reports whether it had any. Release 0.6
+// rejects state_version only in a transaction. It accepts strict, which must stay, or a build could drop a field.
+func (c *Client) adaptToOlderNode(cl *call) bool {
+	switch {
+	case cl.removeTransactionVersions():
+		c.transactionVersions.pause()
+	case cl.implicit:
+		cl.removeImplicitFields()
+		c.implicitFields.pause()
+	default:
+		return false
+	}
+	return true
+}
+
+// removeTransactionVersions encodes a transaction again without state versions, and reports whether it had any.
+func (cl *call) removeTransactionVersions() (removed bool) {
+	var r wire.TransactRequest
+	if cl.transaction == nil || r.Read(cl.request, wire.Options{}) != nil {
+		return false
+	}
+	for i := range r.Commands {
+		removed = removed || r.Commands[i].StateVersion != nil
+		r.Commands[i].StateVersion = nil
+	}
+	cl.request = r.Append(nil)
+	return removed
 }
 
 // removeImplicitFields encodes a command or a transaction again, with the same IDs. A request that cannot be decoded is
@@ -139,12 +183,12 @@ func (cl *call) removeImplicitFields() {
 func (c *Client) statePreferring(ctx context.Context, kind, key string, version uint32, opts []StateOption) (StateResult, error) {
 	ctx, cancel := timeout(ctx, c.opts.Timeout)
 	defer cancel()
-	if c.sendsImplicitFields() {
+	if c.implicitFields.isEnabled() {
 		r, err := c.State(ctx, kind, key, append([]StateOption{InStateVersion(version)}, opts...)...)
 		if !isUnknownField(err) {
 			return r, err
 		}
-		c.pauseImplicitFields()
+		c.implicitFields.pause()
 	}
 	return c.State(ctx, kind, key, opts...)
 }

@@ -44,7 +44,8 @@ func WithoutServing() StartOption { return func(o *startOptions) { o.withoutServ
 // constraints are enforced. The handler runs until [Client.Close], which finishes the commands in progress.
 //
 // The client and the kinds are strict. Every query is typed, reads this build's definition of each view, and fails with
-// CodeInvalid if it compares mismatched types or computes with a value that is not a number.
+// CodeInvalid if it compares mismatched types or computes with a value that is not a number. Every command prefers a
+// build that writes the client's state version.
 //
 // The default for o.Addrs is the comma-separated list in GESTA_ADDR, or else DefaultAddr. The default for s.Logger is
 // o.Logger, or else [slog.Default].

@@ -20,6 +20,8 @@ type startedBuild struct {
 	declaration *gestav1.BuildDeclaration
 	stopServing func() // nil unless the handler has attached
 
+	stateVersions map[string]*uint32 // by kind
+
 	tables      atomic.Pointer[string]
 	obstacle    atomic.Pointer[string] // why the build is not ready
 	isRehearsal atomic.Bool
@@ -60,6 +62,10 @@ func (m milestone) await(ctx context.Context) error {
 
 func newStartedBuild(c *Client, s Service, declaration *gestav1.BuildDeclaration) *startedBuild {
 	b := &startedBuild{client: c, service: s, declaration: declaration, applied: make(milestone), ready: make(milestone)}
+	b.stateVersions = map[string]*uint32{}
+	for _, k := range declaration.GetKinds() {
+		b.stateVersions[k.GetName()] = new(k.GetState().GetVersion())
+	}
 	b.tables.Store(new(""))
 	b.obstacle.Store(new("no server has responded"))
 	return b

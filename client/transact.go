@@ -17,7 +17,7 @@ type Transaction struct {
 	// something. The default is a random ID, which deduplicates only the client's own retries.
 	ID string
 	// Commands holds 1 to 32 commands for entities on one shard; see [Entity.Command]. Those for one entity are decided
-	// in this order. Their ID, ReturnState and AsJSON must not be set, so StateVersion has no effect.
+	// in this order. Their ID, ReturnState and AsJSON must not be set.
 	Commands []Command
 	// AsJSON requests the replies as JSON; see [Command.AsJSON].
 	AsJSON bool
@@ -73,6 +73,9 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 		default:
 			r.Commands[i] = command.toWire(nil, traceparent)
 			r.Commands[i].StateVersion = nil
+			if c.transactionVersions.isEnabled() {
+				r.Commands[i].StateVersion = c.preferredVersion(command)
+			}
 			r.Commands[i].Strict = command.Strict || c.impliesStrict(command)
 		}
 	}

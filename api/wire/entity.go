@@ -34,7 +34,7 @@ type ExecuteRequest struct {
 	Metadata            []handling.Pair
 	// Strict forbids a build of the handler that would drop a field of the payload.
 	Strict bool
-	// StateVersion, if not nil, is the preferred version of the returned state.
+	// StateVersion, if not nil, prefers a build of the handler that writes this state version.
 	StateVersion *uint32
 }
 

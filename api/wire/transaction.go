@@ -3,7 +3,7 @@ package wire
 import "github.com/gesta-db/gesta/api/handling"
 
 // TransactRequest is a gesta.v1.TransactRequest. A gesta.v1.TransactionCommand is an ExecuteRequest without ID,
-// ReturnState, AsJSON and StateVersion.
+// ReturnState and AsJSON.
 type TransactRequest struct {
 	ID       string
 	Commands []ExecuteRequest

@@ -34,7 +34,7 @@ var noFleet = &fleet{}
 func newDirectory(origin string) *directory {
 	d := &directory{}
 	d.current.Store(&fleets{byKind: map[string]*fleet{}, departed: map[uint64]time.Time{}, changed: make(chan struct{})})
-	d.report.Store(&Report{Origin: origin, AcceptsTickets: true, HasTypes: true})
+	d.report.Store(&Report{Origin: origin, AcceptsTickets: true, HasTypes: true, UsesCommandVersions: true})
 	return d
 }
 
@@ -56,6 +56,7 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 	for _, peer := range d.peers {
 		f.HasLegacyNodes = f.HasLegacyNodes || peer.Legacy
 		f.confinesTypes = f.confinesTypes || peer.lacksTypes()
+		f.someIgnoreCommandVersions = f.someIgnoreCommandVersions || peer.ignoresCommandVersions()
 		peer.addProcesses(f, k.name)
 	}
 	if len(f.processes) == 0 {
@@ -68,7 +69,8 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 func (d *directory) update(k *kind, migrations func() Migrations, now time.Time) (attached bool) {
 	old := k.fleet
 	f := d.collect(k, migrations)
-	hasSameNodes := f.HasLegacyNodes == old.HasLegacyNodes && f.confinesTypes == old.confinesTypes
+	hasSameNodes := f.HasLegacyNodes == old.HasLegacyNodes && f.confinesTypes == old.confinesTypes &&
+		f.someIgnoreCommandVersions == old.someIgnoreCommandVersions
 	if slices.Equal(f.processes, old.processes) && hasSameNodes {
 		return false
 	}

@@ -28,6 +28,8 @@ type fleet struct {
 	// confinesTypes is set while the report of some node lacks types. Nodes could then disagree about the best build
 	// forever, so types only choose among the handlers of one node.
 	confinesTypes bool
+	// someIgnoreCommandVersions is set while the report of some node lacks UsesCommandVersions.
+	someIgnoreCommandVersions bool
 
 	compareOnce sync.Once
 	compared    []string // the result of valueLimits

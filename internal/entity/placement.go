@@ -53,7 +53,7 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 			}
 		}
 	}
-	if bestRank.otherVersion && minLossInVersion.equals(least, f.confinesTypes) {
+	if bestRank.otherVersion && f.agreesOnVersion(n.call) && minLossInVersion.equals(least, f.confinesTypes) {
 		// The last local handler of that version may have left since the call was routed.
 		if owner := f.route(localNode, n.call); owner != nil && owner.node != localNode {
 			return placement{}, errMoved(n)

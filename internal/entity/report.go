@@ -29,6 +29,8 @@ type Report struct {
 	AcceptsTickets bool `json:"accepts_tickets,omitempty"`
 	// HasTypes is set unless the release predates declared types, or those of the profiles were too large to include.
 	HasTypes bool `json:"has_types,omitempty"`
+	// UsesCommandVersions is set by every release that routes a command by its state version even if it returns no state.
+	UsesCommandVersions bool `json:"uses_command_versions,omitempty"`
 }
 
 // limitTypes sets HasTypes, and removes the types from the profiles if they are too large.
@@ -78,6 +80,11 @@ func (p Peer) predatesInvitations() bool {
 
 // lacksTypes reports whether the peer is known not to report the types of its handlers.
 func (p Peer) lacksTypes() bool { return p.Legacy || (p.Report != nil && !p.Report.HasTypes) }
+
+// ignoresCommandVersions reports whether the peer is known to run a release without Report.UsesCommandVersions.
+func (p Peer) ignoresCommandVersions() bool {
+	return p.Legacy || (p.Report != nil && !p.Report.UsesCommandVersions)
+}
 
 // addProcesses adds the peer's handlers of a kind to a fleet that is being built.
 func (p *Peer) addProcesses(f *fleet, kind string) {
@@ -136,7 +143,7 @@ func (p *handlerPool) publishReport() {
 	r := &Report{
 		Origin: old.Origin, Revision: old.Revision + 1, Quarantines: p.crashes.witnessed(p.now),
 		Processes: map[string][]process{}, Profiles: map[uint64]*profile{},
-		Crashes: p.crashes.reportedCrashes(), AcceptsTickets: true,
+		Crashes: p.crashes.reportedCrashes(), AcceptsTickets: true, UsesCommandVersions: true,
 	}
 	for _, a := range p.attachments {
 		if a.unresponsive {

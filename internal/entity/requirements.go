@@ -33,9 +33,16 @@ func (c *Call) requirements() requirements { return requirements{call: c, found:
 // isExactRead reports whether the call is a state query that accepts only its StateVersion.
 func (c *Call) isExactRead() bool { return c.Command == "" && c.Strict && c.StateVersion != nil }
 
-// prefersOtherVersion reports whether the call asks for a state in a version that a build does not write.
+// prefersOtherVersion reports whether the call asks for a state version that a build does not write.
 func (c *Call) prefersOtherVersion(p *profile) bool {
-	return c.StateVersion != nil && *c.StateVersion != p.Version && (c.Command == "" || c.ReturnState)
+	return c.StateVersion != nil && *c.StateVersion != p.Version
+}
+
+// agreesOnVersion reports whether all nodes route the call by its state version. Otherwise, the version may only break
+// ties. Release 0.6 ignores the version of a command that returns no state. If such a node forwarded a command for
+// version 1 to a node that has only version 2, and that node declined it, this would repeat until the deadline.
+func (f *fleet) agreesOnVersion(call *Call) bool {
+	return call.Command == "" || call.ReturnState || !f.someIgnoreCommandVersions
 }
 
 // hasFields reports whether the payload may contain a field.

@@ -153,6 +153,31 @@ func TestPreferredVersionOnAnotherNode(t *testing.T) {
 	}
 }
 
+// A node of release 0.6 ignores the version of a command without a state, and would send it here again.
+func TestCommandVersionWithOlderNode(t *testing.T) {
+	for _, isOlder := range []bool{false, true} {
+		s := newHarness(t, kindWithCommands("C"))
+		other := kindWithCommands("C")
+		other.State = &gestav1.StateType{Version: 2}
+		report := transmitReport(t, newHarness(t, other).core, s.core)
+		s.core.SetPeers([]Peer{{Node: 2, Report: report}})
+		if isOlder {
+			rolledBack := *report
+			rolledBack.UsesCommandVersions = false
+			s.core.SetPeers([]Peer{{Node: 2, Report: &rolledBack}})
+		}
+		c := s.newCall("x", "", false)
+		c.StateVersion = &other.State.Version
+		if _, node := s.core.Owner(c); node != 2 {
+			t.Errorf("older %t: the command is routed to node %d, want 2", isOlder, node)
+		}
+		c.Forwarded = true
+		if s.execute(c); isMoved(c.Err) == isOlder {
+			t.Errorf("older %t: got the error %v, want a redirect only without an older node", isOlder, c.Err)
+		}
+	}
+}
+
 // The newest handler can be an old replica that has restarted, and does not know the reply's message.
 func TestReplyUsesDescriptorsOfItsBuild(t *testing.T) {
 	s := newHarness(t, &gestav1.EntityKind{Commands: []*gestav1.CommandType{{Name: "C", ReplyType: "google.protobuf.Int32Value"}}})

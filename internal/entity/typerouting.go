@@ -38,7 +38,8 @@ func (f *fleet) typeLoss(p *profile, n requirements) (total loss) {
 	}
 	if len(n.found.mismatches) > 0 {
 		total += typeLosses[n.found.mismatches.of(p.ID)]
-		if n.call.prefersOtherVersion(p) { // an ignored field must not cost the caller its state version
+		// An ignored field must not cost the caller its state version.
+		if n.call.prefersOtherVersion(p) && f.agreesOnVersion(n.call) {
 			total += typeLosses[declared.Drops]
 		}
 	}

@@ -42,6 +42,25 @@ func (s *harness) store(data, state string) {
 	}
 }
 
+// A node of release 0.6 would decline a command whose version was preferred to the build that reads the whole event.
+func TestCommandVersionOutweighsIgnoredField(t *testing.T) {
+	for _, isUpgraded := range []bool{true, false} {
+		s := newHarness(t, kindWithSchema(narrowSchema))
+		next := kindWithSchema(wideSchema)
+		next.State.Version = 2
+		want := s.attach(next)
+		if isUpgraded {
+			want = s.att
+		}
+		s.core.SetPeers([]Peer{{Node: 2, Report: &Report{HasTypes: true, UsesCommandVersions: isUpgraded}}})
+		s.store(newField, "")
+		c := s.newCall("x", oldValue, false)
+		c.StateVersion = new(uint32(1))
+		s.execute(c)
+		s.assertSentTo(want)
+	}
+}
+
 func TestRoutingByType(t *testing.T) {
 	transact := func(s *harness, commands ...*Call) {
 		tx := &Transaction{ID: "t", Commands: commands}

@@ -195,7 +195,8 @@ type ExecuteRequest struct {
 	AsJson bool `protobuf:"varint,9,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
 	// Fail with `unavailable` instead of letting a build of the handler drop a field of the payload.
 	Strict bool `protobuf:"varint,10,opt,name=strict,proto3" json:"strict,omitempty"`
-	// With return_state, prefer a build that writes this state version.
+	// Prefer a build that writes this state version. A started client sends it with every command, and other clients only
+	// with return_state. Before release 0.7, it has no effect without return_state.
 	StateVersion  *uint32 `protobuf:"varint,11,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -491,7 +492,10 @@ type TransactionCommand struct {
 	// Metadata that is passed to the handler and stored with the events.
 	Metadata map[string]string `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Fail with `unavailable` instead of letting a build of the handler drop a field of the payload.
-	Strict        bool `protobuf:"varint,10,opt,name=strict,proto3" json:"strict,omitempty"`
+	Strict bool `protobuf:"varint,10,opt,name=strict,proto3" json:"strict,omitempty"`
+	// Prefer a build that writes this state version. An entity's first command selects the build for all of its commands.
+	// A node before release 0.7 rejects this field with `unsupported`.
+	StateVersion  *uint32 `protobuf:"varint,11,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -573,6 +577,13 @@ func (x *TransactionCommand) GetStrict() bool {
 		return x.Strict
 	}
 	return false
+}
+
+func (x *TransactionCommand) GetStateVersion() uint32 {
+	if x != nil && x.StateVersion != nil {
+		return *x.StateVersion
+	}
+	return 0
 }
 
 // TransactResponse is the result of a transaction.
@@ -1397,7 +1408,7 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x0fTransactRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
 	"\bcommands\x18\x02 \x03(\v2\x1c.gesta.v1.TransactionCommandR\bcommands\x12\x17\n" +
-	"\aas_json\x18\x03 \x01(\bR\x06asJson\"\xe6\x02\n" +
+	"\aas_json\x18\x03 \x01(\bR\x06asJson\"\xa2\x03\n" +
 	"\x12TransactionCommand\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
@@ -1406,11 +1417,13 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x11expected_revision\x18\x06 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12F\n" +
 	"\bmetadata\x18\b \x03(\v2*.gesta.v1.TransactionCommand.MetadataEntryR\bmetadata\x12\x16\n" +
 	"\x06strict\x18\n" +
-	" \x01(\bR\x06strict\x1a;\n" +
+	" \x01(\bR\x06strict\x12(\n" +
+	"\rstate_version\x18\v \x01(\rH\x01R\fstateVersion\x88\x01\x01\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x14\n" +
-	"\x12_expected_revision\"}\n" +
+	"\x12_expected_revisionB\x10\n" +
+	"\x0e_state_version\"}\n" +
 	"\x10TransactResponse\x121\n" +
 	"\aresults\x18\x01 \x03(\v2\x17.gesta.v1.CommandResultR\aresults\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\tR\bposition\x12\x1a\n" +

@@ -67,7 +67,7 @@ func newTransaction(q *wire.TransactRequest) *gateway.Transaction {
 
 // isTransactionCommand reports whether q sets only fields that a TransactionCommand has.
 func isTransactionCommand(q *entity.Request) bool {
-	return q.ID == "" && !q.ReturnState && !q.AsJSON && q.StateVersion == nil
+	return q.ID == "" && !q.ReturnState && !q.AsJSON
 }
 
 // requestOptions returns the options for decoding a client's commands.

@@ -25,7 +25,7 @@ func TestRawMethodsRejectBadEncodings(t *testing.T) {
 		{execute, "\x22\x02\x78\x01", "payload."},
 		{transact, "\x78\x01", ""},
 		{transact, "\x12\x00\x12\x02\x38\x01", "commands[1]."}, // return_state
-		{transact, "\x12\x02\x58\x00", "commands[0]."},         // state_version
+		{transact, "\x12\x02\x48\x01", "commands[0]."},         // as_json
 	} {
 		wantCode(t, f.sendEncoded(t, c.method, c.encoded), errs.Unsupported, "field", c.field)
 	}

@@ -36,6 +36,9 @@ func parseCommandHead(c *call, r *entity.Request) (expected condition, err error
 	if r.StateVersion, err = q.stateVersion(); err != nil {
 		return expected, err
 	}
+	if !r.ReturnState {
+		r.StateVersion = nil // in this API, it only selects the version of a returned state
+	}
 	if expected, err = expectedRevision(c, q); err != nil {
 		return expected, err
 	}

@@ -198,6 +198,10 @@ func TestStrictAndStateVersion(t *testing.T) {
 	if c := f.entities.call; !c.Strict || c.StateVersion == nil || *c.StateVersion != 0 {
 		t.Errorf("with both parameters, the request is %+v", c.Request)
 	}
+	f.post(t, command+"?state_version=1", "{}")
+	if c := f.entities.call; c.StateVersion != nil {
+		t.Errorf("without return_state, the request is %+v, want no state version", c.Request)
+	}
 	f.post(t, command, "{}")
 	if c := f.entities.call; c.Strict || c.StateVersion != nil {
 		t.Errorf("without parameters, the request is %+v", c.Request)

@@ -10,13 +10,14 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 from pathlib import Path
+from typing import Any
 
 import pytest
-from gestadb import Event, GestaError, dbapi, start, start_async
+from gestadb import Command, Decision, Event, GestaError, dbapi, start, start_async
 from gestadb.testing import Server, server
 
 from builds import Build, Deposit
-from shared import TIMEOUT, fails, python, run
+from shared import TIMEOUT, Add, counter, fails, python, run
 
 HERE = Path(__file__).parent
 DIME = Decimal("0.10")
@@ -87,6 +88,31 @@ def test_async(old: Build, new: Build) -> None:
 
     asyncio.run(main())
     asyncio.run(in_another_loop())
+
+
+@pytest.mark.parametrize("function", [start, start_async])
+def test_commands_prefer_the_build_of_their_client(node: Server, name: str, function: Any) -> None:
+    async def result(call: Any) -> Any:
+        return await call if function is start_async else call
+
+    def build(version: int) -> Any:
+        return counter(name, state_version=version, decide=lambda *_: Decision([], reply=version))
+
+    async def main() -> None:
+        kinds = [build(0), build(1)]
+        clients = [await result(function(name, [kind], addrs=node.addr, timeout=TIMEOUT)) for kind in kinds]
+        try:
+            for version, db in enumerate(clients):
+                for entity in (kinds[version], name):
+                    for key in map(str, range(8)):
+                        single = await result(db.execute(entity, key, Add(1), name="Add"))
+                        several = await result(db.transact([Command(entity, "t" + key, Add(1), name="Add")]))
+                        assert (single.reply, several.results[0].reply) == (version, version)
+        finally:
+            for db in clients:
+                await result(db.close())
+
+    asyncio.run(main())
 
 
 def test_mistakes_fail(old: Build) -> None:

@@ -13,10 +13,10 @@ from typing import Any
 
 import grpc
 import pytest
-from gestadb import _build, start, start_async
-from gestadb._pb import builds_pb2, runtime_pb2
+from gestadb import Command, _build, start, start_async
+from gestadb._pb import builds_pb2, entities_pb2, runtime_pb2
 
-from shared import TIMEOUT, counter, fails
+from shared import TIMEOUT, Add, counter, fails
 
 
 class Call:
@@ -52,14 +52,17 @@ class Application:
     def __init__(self, asynchronous: bool) -> None:
         self.pool = ThreadPoolExecutor(16)
         self.calls: queue.SimpleQueue[Call] = queue.SimpleQueue()
+        self.transactions: list[entities_pb2.TransactRequest] = []
         self.started = threading.Event()
         self.stop = threading.Event()
         self._asynchronous = asynchronous
         build = grpc.unary_stream_rpc_method_handler(self._start, builds_pb2.StartBuildRequest.FromString)
         attach = grpc.stream_stream_rpc_method_handler(self._attach, runtime_pb2.HandlerFrame.FromString)
+        execute = grpc.stream_stream_rpc_method_handler(self._execute, entities_pb2.ExecuteStreamRequest.FromString)
         services = [
             grpc.method_handlers_generic_handler("gesta.v1.Builds", {"StartBuild": build}),
             grpc.method_handlers_generic_handler("gesta.v1.Runtime", {"Attach": attach}),
+            grpc.method_handlers_generic_handler("gesta.v1.Entities", {"ExecuteStream": execute}),
         ]
         self.server = grpc.server(self.pool, services)
         self.addr = f"127.0.0.1:{self.server.add_insecure_port('127.0.0.1:0')}"
@@ -72,9 +75,21 @@ class Application:
 
     def _attach(self, frames: Iterator[Any], context: grpc.ServicerContext) -> Iterator[bytes]:
         call = Call(next(frames).hello)
+        context.send_initial_metadata([("gesta-routing", "fields")])
         self.pool.submit(next, frames).add_done_callback(lambda _: call.end())  # the request to drain
         self.calls.put(call)
         return call.responses(context)
+
+    def _execute(self, frames: Iterator[Any], context: grpc.ServicerContext) -> Iterator[bytes]:
+        """Answer transactions like release 0.6, which rejects their state versions."""
+        context.send_initial_metadata([("gesta-stream", "accepted"), ("gesta-calls", "independent")])
+        for call in (call for frame in frames for call in frame.calls):
+            self.transactions.append(call.transaction)
+            reply = entities_pb2.ExecuteReply(call_id=call.call_id, transaction={})
+            if call.transaction.commands[0].HasField("state_version"):
+                reply.error.code = "unsupported"
+                reply.error.details["field"] = "transaction.commands."
+            yield entities_pb2.ExecuteStreamResponse(replies=[reply]).SerializeToString()
 
     def next_call(self) -> Call:
         return self.calls.get(timeout=TIMEOUT)
@@ -211,3 +226,16 @@ def test_invalid_arguments(function: Callable[..., object]) -> None:
     ]:
         with fails("invalid", field=field):
             function("s", addrs="127.0.0.1:1", **{"kinds": [], field: value})
+
+
+def test_transaction_is_repeated_without_only_its_state_versions(app: Application) -> None:
+    kind = counter()
+    starting = app.pool.submit(start, "s", [kind], addrs=app.addr, timeout=TIMEOUT)
+    app.next_call().send(ready=True)
+    app.next_call().welcome()
+    with starting.result() as db:
+        db.transact([Command(kind, "ann", Add(1))])
+    rejected, repeated = app.transactions
+    assert rejected.commands[0].strict
+    rejected.commands[0].ClearField("state_version")
+    assert repeated == rejected

@@ -362,7 +362,7 @@ export class Client {
     // Adding members after a spread is very slow in Node.js 20.
     const request = Object.assign(entityWrite(entity, key, options), { command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string", strict: false });
     request.strict = this.#cluster.implicit.isStrict(request);
-    if (request.returnState) Object.assign(request, this.#preferredVersion(entity));
+    Object.assign(request, this.#commandVersion(entity, request.returnState));
     // On a stream, a command that waits for its state can block the others.
     const batch = request.returnState ? undefined : Entities.method.executeStream;
     const write = { ids: [request.id], batch, kind: request.kind, entities: [`${request.kind}/${key}`], returnsState: request.returnState };
@@ -388,6 +388,9 @@ export class Client {
     const id = checkString(options.id ?? "", "id") || randomUUID();
     const encoded = encodeCommands(commands, this.#cluster.settings).map((one) => Object.assign(one, { strict: this.#cluster.implicit.isStrict(one) }));
     const entities = commands.map(({ entity }) => entity);
+    if (this.#cluster.implicit.sendsTransactionVersions) {
+      encoded.forEach((one, i) => Object.assign(one, this.#commandVersion(entities[i] ?? one.kind, false)));
+    }
     const request = { id, commands: encoded, asJson: entities.some((entity) => typeof entity === "string") };
     const kinds = [...new Set(encoded.map(({ kind }) => kind))].sort().join();
     // Transactions are not ordered with single commands, so they have their own queues.
@@ -432,6 +435,14 @@ export class Client {
   #preferredVersion(entity: AnyEntity | string): { stateVersion?: number } {
     if (typeof entity === "string" || !this.#cluster.implicit.enabled) return {};
     return { stateVersion: modelOf(entity).definition.stateVersion ?? 0 };
+  }
+
+  /** Returns that field for a command. A started client always sends it, with its build's version for a kind's name. */
+  #commandVersion(entity: AnyEntity | string, returnsState: boolean): { stateVersion?: number } | undefined {
+    const { buildVersions, enabled } = this.#cluster.implicit;
+    if (typeof entity !== "string") return buildVersions || returnsState ? this.#preferredVersion(entity) : undefined;
+    const stateVersion = buildVersions?.get(entity);
+    return enabled && stateVersion !== undefined ? { stateVersion } : undefined;
   }
 
   /** Deletes an entity by appending a tombstone. Its events remain, and later commands fail with `gone`. */

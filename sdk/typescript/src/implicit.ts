@@ -1,6 +1,6 @@
 // A client sets two request fields by itself, so that a call reaches a build that fits it: `strict`, if this process
-// serves the command with all of its fields, and `stateVersion`, if a definition will decode the state. Older nodes
-// reject both, and the call is then repeated without them.
+// serves the command with all of its fields, and `stateVersion`, if a definition will decode the state or the client is
+// started. Older nodes reject both, and the call is then repeated without them.
 
 import { type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
 
@@ -33,6 +33,9 @@ const builds = new Map<LocalBuild, string>();
 export class ImplicitFields {
   readonly #addresses: string;
   #pausedUntil = 0;
+  #transactionVersionsPausedUntil = 0;
+  /** The state version of each kind in the client's build. Without `start`, it is undefined. */
+  buildVersions: Map<string, number> | undefined;
 
   constructor(addresses: readonly string[]) {
     this.#addresses = [...addresses].sort().join();
@@ -40,6 +43,10 @@ export class ImplicitFields {
 
   get enabled(): boolean {
     return this.#pausedUntil === 0 || performance.now() >= this.#pausedUntil;
+  }
+
+  get sendsTransactionVersions(): boolean {
+    return performance.now() >= this.#transactionVersionsPausedUntil;
   }
 
   /** Records that this process serves a build until `serve` has ended. */
@@ -60,11 +67,17 @@ export class ImplicitFields {
     return false;
   }
 
-  /** Returns a rejected request without the fields, or undefined if it has none. */
+  /** Returns a rejected request without the newest of the fields, or undefined if it has none. */
   remove(schema: DescMessage, encoded: Uint8Array): Uint8Array | undefined {
     if (!requests.includes(schema)) return undefined;
     const message = fromBinary(schema, encoded);
     const request = message as Request;
+    if (request.commands?.some((command) => Object.hasOwn(command, "stateVersion"))) {
+      // Release 0.6 rejects only this field. It accepts strict, which must stay, or a build could drop a field.
+      for (const command of request.commands) delete command.stateVersion;
+      this.#transactionVersionsPausedUntil = performance.now() + OLDER_NODE_INTERVAL_MS;
+      return toBinary(schema, message);
+    }
     const parts = (request.commands ?? [request]).filter((part) => part.strict || Object.hasOwn(part, "stateVersion"));
     if (parts.length === 0) return undefined;
     for (const part of parts) {

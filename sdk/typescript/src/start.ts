@@ -69,6 +69,7 @@ async function startBuild(client: Client, options: StartOptions): Promise<void> 
   const limit = startTimeoutMs === undefined ? undefined : checkTimeout(startTimeoutMs, "startTimeoutMs");
   const service = serviceOf(checkArray(kinds, "kinds"), options, cluster.settings, true);
   const declaration = declarationOf(service, options);
+  cluster.implicit.buildVersions = new Map(declaration.kinds.map((kind) => [kind.name, kind.state?.version ?? 0]));
   const canceled = interruption(cluster, signal);
   if (canceled) throw canceled;
 

@@ -58,6 +58,22 @@ function record(kind, schema, changes) {
 }
 
 describe("start", { concurrency: 2 }, () => {
+  test("commands prefer the build of their client", async (t) => {
+    const { launch } = await fixture(t);
+    const builds = [0, 1].map((version) => shop(version, { decide: () => ({ events: [], reply: version }) }));
+    const clients = await Promise.all(builds.map((build) => launch({ ...build, resources: "" })));
+    const command = { type: "Save", data: { name: "a", at } };
+    for (const [version, db] of clients.entries()) {
+      for (const entity of [builds[version].kinds[0], "item"]) {
+        for (const key of "abcdefgh") {
+          const { reply } = await db.execute(entity, key, command);
+          const { results } = await db.transact([{ entity, key: `t${key}`, command }]);
+          assert.deepEqual([reply, results[0].reply], [version, version]);
+        }
+      }
+    }
+  });
+
   test("racing builds and their web tiers read their own tables in every way", async (t) => {
     const { launch } = await fixture(t);
     const [first, second] = await Promise.all([1, 2, 2].map((version) => launch(shop(version))));

@@ -4,10 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 
+import { Metadata } from "@grpc/grpc-js";
 import { GestaError, start } from "gestadb";
 
 import { Builds } from "../dist/gen/gesta/v1/builds_pb.js";
 import { Constraints } from "../dist/gen/gesta/v1/constraints_pb.js";
+import { Entities } from "../dist/gen/gesta/v1/entities_pb.js";
 import { Queries } from "../dist/gen/gesta/v1/queries_pb.js";
 import { Runtime } from "../dist/gen/gesta/v1/runtime_pb.js";
 import { Startup } from "../dist/startup.js";
@@ -17,7 +19,7 @@ import { connect, eventually, fakeServer, memoryLogger, statusOf, timeoutMs } fr
 const fail = (stream, code) => stream.emit("error", statusOf(new GestaError(code, code)));
 
 /** Starts a server that records the calls. The test answers those of StartBuild, and each Hello. */
-async function fixture(t) {
+async function fixture(t, ...routes) {
   const calls = { builds: [], handlers: [], queries: [] };
   const attach = (_, stream) => {
     stream.on("data", ({ hello, drain }) => {
@@ -35,6 +37,7 @@ async function fixture(t) {
     [Builds.method.startBuild, (_, stream) => void calls.builds.push(stream)],
     [Runtime.method.attach, attach],
     [Queries.method.query, query],
+    ...routes,
   );
   const next = async (name) => {
     await eventually(() => calls[name].length > 0);
@@ -71,6 +74,24 @@ test("an interrupted start is repeated, and a completed one is resumed", async (
   assert.deepEqual([tables, strict, typed], ["T", true, true]);
   await Promise.all([db.wait(), db.close()]);
   await eventually(() => fourth.cancelled);
+});
+
+test("a transaction is repeated without only its state versions, which release 0.6 rejects", async (t) => {
+  const received = [];
+  const transact = ({ commands: [{ strict, stateVersion }] }) => {
+    received.push([strict, stateVersion]);
+    return stateVersion ? new GestaError("unsupported", "unknown field", { details: { field: "commands[0]." } }) : {};
+  };
+  const { next, options } = await fixture(t, [Entities.method.transact, transact]);
+  const starting = start(options);
+  (await next("builds")).write({ ready: true });
+  const handler = await next("handlers");
+  handler.sendMetadata(Metadata.fromHttp2Headers({ "gesta-routing": "fields" }));
+  handler.write({ welcome: {} });
+  const db = await starting;
+  t.after(() => db.close());
+  await db.transact([{ entity: options.kinds[0], key: "a", command: { type: "Save", data: { name: "a", at: new Date() } } }]);
+  assert.deepEqual(received, [[true, 1], [true, undefined]]);
 });
 
 test("other clients send none of the fields of start", async (t) => {

@@ -63,6 +63,7 @@ class Build:
         discovers = client._transports.newest.discovers
         served = Service(entities, service, build, process, cache_size, client._rules, discovers, started=True)
         hello = runtime_pb2.HandlerFrame.FromString(served.hello).hello
+        client._implicit.build_versions = {kind.name: kind.state.version for kind in hello.kinds}
         self._declaration = builds_pb2.BuildDeclaration(
             service=service,
             build=build,

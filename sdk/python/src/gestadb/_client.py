@@ -296,6 +296,9 @@ class BaseClient(ABC, Generic[R]):
         strict = self._implicit.set_strict(request)
         if return_state:
             request.return_state = True
+        if self._rules.started:
+            self._implicit.set_started_version(request, entity)
+        elif return_state:
             self._implicit.set_state_version(request, entity)
         kind = request.kind
         streams = ((kind, key),)
@@ -310,9 +313,12 @@ class BaseClient(ABC, Generic[R]):
         self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
     ) -> Call[TransactionResult]:
         request = entities_pb2.TransactRequest(id=utf8("id", id) or new_id(), as_json=True)
+        commands = list(commands)
         rules = add_commands(request, commands, self._rules)
-        for command in request.commands:
-            self._implicit.set_strict(command)
+        for encoded, command in zip(request.commands, commands, strict=True):
+            self._implicit.set_strict(encoded)
+            if self._rules.started:
+                self._implicit.set_started_version(encoded, command.entity)
 
         def parse(response: bytes) -> TransactionResult:
             result = transaction_result(response, rules)

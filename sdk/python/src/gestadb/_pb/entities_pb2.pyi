@@ -93,7 +93,7 @@ class TransactRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[TransactionCommand, _Mapping]]] = ..., as_json: bool = ...) -> None: ...
 
 class TransactionCommand(_message.Message):
-    __slots__ = ("kind", "key", "command", "payload", "expected_revision", "metadata", "strict")
+    __slots__ = ("kind", "key", "command", "payload", "expected_revision", "metadata", "strict", "state_version")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -108,6 +108,7 @@ class TransactionCommand(_message.Message):
     EXPECTED_REVISION_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
     STRICT_FIELD_NUMBER: _ClassVar[int]
+    STATE_VERSION_FIELD_NUMBER: _ClassVar[int]
     kind: str
     key: str
     command: str
@@ -115,7 +116,8 @@ class TransactionCommand(_message.Message):
     expected_revision: int
     metadata: _containers.ScalarMap[str, str]
     strict: bool
-    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., expected_revision: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., strict: bool = ...) -> None: ...
+    state_version: int
+    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., expected_revision: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., strict: bool = ..., state_version: _Optional[int] = ...) -> None: ...
 
 class TransactResponse(_message.Message):
     __slots__ = ("results", "position", "repeated")

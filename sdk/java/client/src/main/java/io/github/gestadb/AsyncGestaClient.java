@@ -58,7 +58,7 @@ public final class AsyncGestaClient {
 
     /** Sends a command with options, and completes when its outcome is durable. */
     public <S> CompletableFuture<Outcome<S>> execute(EntityCommand<S> command) {
-        return start(client.entities.execute(command, isStarted(), client.traceparent()));
+        return start(client.entities.execute(command, client.startedBuild(), client.traceparent()));
     }
 
     /** Executes up to 32 commands for entities on one shard, and stores all their results or none. */
@@ -68,7 +68,7 @@ public final class AsyncGestaClient {
 
     /** Executes a transaction with an idempotency key. A duplicate returns the first result. */
     public CompletableFuture<TransactionResult> transact(String id, List<? extends EntityCommand<?>> commands) {
-        return start(client.entities.transact(id, List.copyOf(commands), isStarted(), client.traceparent()));
+        return start(client.entities.transact(id, List.copyOf(commands), client.startedBuild(), client.traceparent()));
     }
 
     /** Returns an entity's state, or fails with {@link ErrorCode#NOT_FOUND} or {@link ErrorCode#GONE}. */

@@ -22,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
@@ -30,7 +31,8 @@ import org.slf4j.LoggerFactory;
  * Builds the calls to entities, so that each reaches a build that fits it.
  *
  * <p>A command is strict if this client serves it with all its fields, and a state is requested in the version that
- * will decode it. Older nodes reject both fields, and the call is then repeated without them.
+ * will decode it. A started client sends its state version with every command. Older nodes reject both fields, and the
+ * call is then repeated without them.
  */
 final class EntityCalls {
     private static final long OLDER_NODE_INTERVAL = SECONDS.toNanos(10);
@@ -38,21 +40,22 @@ final class EntityCalls {
 
     private final List<Worker> workers;
     private volatile long omitUntil = System.nanoTime();
+    private volatile long omitTransactionVersionsUntil = System.nanoTime();
 
     EntityCalls(List<Worker> workers) {
         this.workers = workers;
     }
 
-    <S> Call<Outcome<S>> execute(EntityCommand<S> command, boolean started, String traceparent) {
+    <S> Call<Outcome<S>> execute(EntityCommand<S> command, Optional<StartedBuild> build, String traceparent) {
         var request = command.proto.toBuilder()
                 .setId(command.id().orElseGet(Calls::newId))
-                .setPayload(command.payload(started))
+                .setPayload(command.payload(build.isPresent()))
                 .setStrict(isStrict(command));
         if (!traceparent.isEmpty()) {
             request.putAllMetadata(traced(command.metadata(), traceparent));
         }
-        if (request.getReturnState() && isRouting()) {
-            command.states.version().ifPresent(request::setStateVersion);
+        if (isRouting()) {
+            preferredVersion(command, build).ifPresent(request::setStateVersion);
         }
         Function<ExecuteResponse, Outcome<S>> parser = response -> new Outcome<>(
                 entity(command),
@@ -70,7 +73,8 @@ final class EntityCalls {
                 .withFallback(this::forOlderNode);
     }
 
-    Call<TransactionResult> transact(String id, List<EntityCommand<?>> commands, boolean started, String traceparent) {
+    Call<TransactionResult> transact(
+            String id, List<EntityCommand<?>> commands, Optional<StartedBuild> build, String traceparent) {
         var request = TransactRequest.newBuilder()
                 .setId(Wire.id(id))
                 .setAsJson(commands.stream().allMatch(command -> command.proto.getAsJson()));
@@ -82,10 +86,13 @@ final class EntityCalls {
                     .setKind(command.kind())
                     .setKey(command.key())
                     .setCommand(command.name())
-                    .setPayload(command.payload(started))
+                    .setPayload(command.payload(build.isPresent()))
                     .putAllMetadata(traced(command.metadata(), traceparent))
                     .setStrict(isStrict(command));
             command.expectedRevision().ifPresent(added::setExpectedRevision);
+            if (System.nanoTime() - omitTransactionVersionsUntil >= 0) {
+                preferredVersion(command, build).ifPresent(added::setStateVersion);
+            }
         }
         return Call.of(
                         Effect.IDEMPOTENT_WRITE,
@@ -159,6 +166,14 @@ final class EntityCalls {
         return System.nanoTime() - omitUntil >= 0;
     }
 
+    private static OptionalInt preferredVersion(EntityCommand<?> command, Optional<StartedBuild> build) {
+        OptionalInt defined = command.states.version();
+        if (build.isEmpty()) {
+            return command.proto.getReturnState() ? defined : OptionalInt.empty();
+        }
+        return defined.isPresent() ? defined : build.get().stateVersion(command.kind());
+    }
+
     private boolean isStrict(EntityCommand<?> command) {
         for (Worker worker : workers) {
             if (worker instanceof HandlerWorker handler && handler.declaresAllOf(command.proto)) {
@@ -171,6 +186,14 @@ final class EntityCalls {
     private @Nullable Message forOlderNode(Message request, GestaException error) {
         if (error.code() != ErrorCode.UNSUPPORTED || !error.details().containsKey("field")) {
             return null;
+        }
+        if (request instanceof TransactRequest sent
+                && sent.getCommandsList().stream().anyMatch(TransactionCommand::hasStateVersion)) {
+            // Release 0.6 rejects only this field. It accepts strict, which must stay, or a build could drop a field.
+            var unversioned = sent.toBuilder();
+            unversioned.getCommandsBuilderList().forEach(TransactionCommand.Builder::clearStateVersion);
+            omitTransactionVersionsUntil = System.nanoTime() + OLDER_NODE_INTERVAL;
+            return unversioned.build();
         }
         Message.Builder plain = request.toBuilder();
         if (plain instanceof ExecuteRequest.Builder command) {

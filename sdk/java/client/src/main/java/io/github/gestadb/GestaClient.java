@@ -150,7 +150,7 @@ public final class GestaClient implements AutoCloseable {
 
     /** Sends a command with options, and returns when its outcome is durable. */
     public <S> Outcome<S> execute(EntityCommand<S> command) {
-        return await(entities.execute(command, build != null, traceparent()));
+        return await(entities.execute(command, startedBuild(), traceparent()));
     }
 
     /** Executes up to 32 commands for entities on one shard, and stores all their results or none. */
@@ -160,7 +160,7 @@ public final class GestaClient implements AutoCloseable {
 
     /** Executes a transaction with an idempotency key. A duplicate returns the first result. */
     public TransactionResult transact(String id, List<? extends EntityCommand<?>> commands) {
-        return await(entities.transact(id, List.copyOf(commands), build != null, traceparent()));
+        return await(entities.transact(id, List.copyOf(commands), startedBuild(), traceparent()));
     }
 
     /** Returns an entity's state, or fails with {@link ErrorCode#NOT_FOUND} or {@link ErrorCode#GONE}. */

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
@@ -53,6 +54,14 @@ final class StartedBuild {
         this.declaration = declaration;
         this.name = "service " + startup.service;
         this.reconnector = new Reconnector(cluster, name, true);
+    }
+
+    /** Returns the state version of a kind, if the build has that kind. */
+    OptionalInt stateVersion(String kind) {
+        return declaration.getKindsList().stream()
+                .filter(declared -> declared.getName().equals(kind))
+                .mapToInt(declared -> declared.getState().getVersion())
+                .findFirst();
     }
 
     /** Applies, attaches and waits. If it throws, the caller must close the client. */

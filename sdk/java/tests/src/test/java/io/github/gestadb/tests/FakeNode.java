@@ -1,8 +1,10 @@
 package io.github.gestadb.tests;
 
+import com.google.protobuf.Any;
 import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import com.google.rpc.ErrorInfo;
 import io.github.gestadb.GestaClient;
 import io.grpc.HandlerRegistry;
 import io.grpc.Metadata;
@@ -90,9 +92,12 @@ public final class FakeNode implements AutoCloseable {
         }
 
         public void accept() {
+            accept(new Metadata());
+        }
+
+        public void accept(Metadata response) {
             if (!accepted) {
                 accepted = true;
-                var response = new Metadata();
                 response.put(header("gesta-stream"), "accepted");
                 call.sendHeaders(response);
             }
@@ -110,6 +115,19 @@ public final class FakeNode implements AutoCloseable {
 
         public void end(Status status) {
             call.close(status, new Metadata());
+        }
+
+        /** Fails as a node does that does not know a field of the request. */
+        public void rejectField() {
+            var info = ErrorInfo.newBuilder()
+                    .setDomain("gesta")
+                    .setReason("unsupported")
+                    .putMetadata("field", "");
+            var status = com.google.rpc.Status.newBuilder().addDetails(Any.pack(info.build()));
+            var trailers = new Metadata();
+            var key = Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
+            trailers.put(key, status.build().toByteArray());
+            call.close(Status.UNIMPLEMENTED, trailers);
         }
 
         @Override

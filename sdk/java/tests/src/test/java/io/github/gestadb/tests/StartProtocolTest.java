@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.github.gestadb.EntityCommand;
 import io.github.gestadb.ErrorCode;
 import io.github.gestadb.GestaClient;
 import io.github.gestadb.GestaException;
@@ -17,7 +18,10 @@ import io.github.gestadb.v1.ListTablesRequest;
 import io.github.gestadb.v1.ServerFrame;
 import io.github.gestadb.v1.StartBuildRequest;
 import io.github.gestadb.v1.StartBuildResponse;
+import io.github.gestadb.v1.TransactRequest;
+import io.github.gestadb.v1.TransactResponse;
 import io.github.gestadb.v1.Welcome;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import java.io.IOException;
 import java.time.Duration;
@@ -117,6 +121,35 @@ class StartProtocolTest {
         assertTrue(starting.cancel(true), "the start has returned");
         again.canceled.await();
         call.canceled.await();
+    }
+
+    /** Release 0.6 rejects the version in a transaction, but accepts strict. */
+    @Test
+    void repeatsATransactionWithoutOnlyItsStateVersions() throws Exception {
+        var transactions = node.collect("Entities/Transact");
+        node.handle("Entities/ExecuteStream", FakeNode.Rpc::accept);
+        var starting = start(Launcher.PLAIN, true);
+        starts.take().send(READY);
+        var attachment = attachments.take();
+        var routing = new Metadata();
+        routing.put(FakeNode.header("gesta-routing"), "fields");
+        attachment.accept(routing);
+        attachment.send(WELCOME);
+        try (var running = starting.get()) {
+            List<EntityCommand<?>> commands = List.of(app.first.command("ann", new Members.Join("a")));
+            var result = running.client().async().transact("first", commands);
+            var rejected = transactions.take();
+            var request = rejected.next(TransactRequest.parser()).toBuilder();
+            assertEquals(1, request.getCommands(0).getStateVersion());
+            assertTrue(request.getCommands(0).getStrict(), "the command is not strict");
+            rejected.rejectField();
+            request.getCommandsBuilder(0).clearStateVersion();
+            var repeated = transactions.take();
+            assertEquals(request.build(), repeated.next(TransactRequest.parser()));
+            repeated.finish(TransactResponse.getDefaultInstance());
+            result.get();
+            attachment.end(Status.UNAVAILABLE);
+        }
     }
 
     @Test

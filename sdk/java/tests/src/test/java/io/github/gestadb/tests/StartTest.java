@@ -5,7 +5,9 @@ import static io.github.gestadb.tests.Launcher.inBackground;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import io.github.gestadb.Decision;
 import io.github.gestadb.Entity;
+import io.github.gestadb.EntityCommand;
 import io.github.gestadb.GestaClient;
 import io.github.gestadb.Point;
 import io.github.gestadb.Query;
@@ -85,6 +87,29 @@ class StartTest {
                 var results = client.watch(query)) {
             assertEquals(List.of(label), rows.toList());
             assertEquals(List.of(label), results.findFirst().orElseThrow().rows());
+        }
+    }
+
+    @Test
+    void commandsPreferTheBuildOfTheirClient() {
+        var replying = Entity.builder(app.name, Members.Second.class, Members.Join.class, Members.Joined.class)
+                .initial(() -> new Members.Second("", ""))
+                .stateVersion(2)
+                .decide((state, join, context) ->
+                        Decision.<Members.Joined>accept().withReply("second"))
+                .fold((state, joined) -> new Members.Second(joined.email(), ""))
+                .build();
+        try (var second = start(replying, "handle")) {
+            for (int i = 0; i < 8; i++) {
+                var join = new Members.Join("member" + i);
+                var typed = app.first.command("a" + i, join);
+                assertEquals(1, first.client().execute(typed).events());
+                var untyped = EntityCommand.of(app.name, "a" + i, "Join", join);
+                assertEquals(0, second.client().execute(untyped).events());
+                assertEquals(1, first.client().transact(typed).outcomes().get(0).events());
+                assertEquals(
+                        0, second.client().transact(untyped).outcomes().get(0).events());
+            }
         }
     }
 
