@@ -171,9 +171,9 @@ func (m *migration) comparisonWarnings() (warnings []string) {
 		if c.Streaming && c.KeptUp { // unless its last changes match those in the binlog
 			verb = "may"
 		}
-		warnings = append(warnings, fmt.Sprintf("warning: the tables of %s %s be compared with the imported rows, because "+
-			"Committed is not known to have caught up. That loses the order and the intermediate values of any changes that "+
-			"Committed has not captured; keep the writers of these tables stopped until the import is complete", in, verb))
+		warnings = append(warnings, fmt.Sprintf("warning: the tables of %s %s be compared with the imported rows. "+
+			"That loses the order and the intermediate values of any changes that Committed has not captured; "+
+			"keep the writers of these tables stopped until the import is complete", in, verb))
 	}
 	return warnings
 }
