@@ -13,6 +13,7 @@ import (
 // a view of states, which snapshots preserve, nor for a view of a derived topic, which keeps its own events.
 
 // pendingView returns the holder for a view of a topic's events that may not have applied a removal.
+// Stored records are matched against it, so rewording the reason would leave their views named forever.
 func pendingView(name, topic string) retention.Holder {
 	reason := "may have data from removed events of topic " + topic + " until every node has cleared it from the view's " +
 		"files; see gesta views describe"
