@@ -142,7 +142,7 @@ FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-
 test-all: lint-go test ## run what CI runs: the linters and every functional test; needs root and tools/servers
 	@mkdir -p bin
 	@nice -n 19 tools/timed $(BACKGROUND) >bin/background.log 2>&1 & \
-	  trap 'kill $$!' INT TERM; \
+	  trap 'kill $$! $$(pgrep -P $$!)' INT TERM; \
 	  tools/timed $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
