@@ -20,7 +20,7 @@ import (
 const (
 	// The entities of a page are folded and recorded concurrently. Its size doubles after a page that took less than
 	// pageDuration, and otherwise halves. A handler that needs 0.25 s for each of 128 entities would time out.
-	minPageSize  = 4
+	minPageSize  = 1
 	maxPageSize  = 128
 	pageDuration = time.Second
 	// maxFailed is the number of failed entities at which a pass waits for a correction.

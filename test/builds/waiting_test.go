@@ -8,6 +8,8 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -48,6 +50,22 @@ func TestStartWaitsWhileStatesAreFolded(t *testing.T) {
 						t.Fatalf("got the report %q, want only progress", wait)
 					}
 				}
+			})
+		})
+	}
+}
+
+// Four of these folds at once would exceed the timeout of a task in every attempt. The node has the default stall
+// threshold, because the handler must first finish the tasks that have timed out.
+func TestStartWaitsForLongFolds(t *testing.T) {
+	for name, resource := range map[string]string{"view": nickView, "constraint": exactEmail} {
+		t.Run(name, func(t *testing.T) {
+			testcluster.Run(t, func(t *testing.T) {
+				n := testcluster.StartNode(t, node.WithViews(viewnode.Start))
+				storeUsers(t, n, 16)
+				b := second(resource)
+				b.delay = 4 * time.Second
+				must(t, b.attachLate(t, n).awaitReady())
 			})
 		})
 	}

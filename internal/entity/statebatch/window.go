@@ -38,6 +38,9 @@ type Window struct {
 	Share int `json:"share,omitempty"`
 	// Responsive is set if the last state arrived within half of the commands' timeout; see hasRoomAmongCommands.
 	Responsive bool `json:"responsive,omitempty"`
+	// Serial limits a reader that is not following to one state at a time, from a timeout until a batch is fast.
+	// Four folds of 4 s each would otherwise exceed a task's 10 s in every attempt.
+	Serial bool `json:"serial,omitempty"`
 	// Latency returns how long a state should take at present. If it is nil, the window does not grow.
 	Latency func() time.Duration `json:"-"`
 }
@@ -47,6 +50,7 @@ func (w *Window) Narrow(other Window) {
 	w.Extra = min(w.Extra, other.Extra)
 	w.Share = min(w.Share, other.Share)
 	w.Responsive = w.Responsive && other.Responsive
+	w.Serial = w.Serial || other.Serial
 }
 
 // Load describes the commands that compete with a batch for the same handlers.
@@ -75,6 +79,7 @@ func (b *Batch) Compute(ctx context.Context, state StateFunc) error {
 	}
 	c.work(ctx, c.next())
 	c.workers.Wait()
+	b.Window.Serial = b.Window.Serial && c.hasSlowState
 	return c.err
 }
 
@@ -108,6 +113,8 @@ type computation struct {
 	inFlight int        // sequences
 	events   uint64     // the most that those may fold
 	err      error
+	// hasSlowState keeps the window serial. One fast state proves nothing, because a retry finds its first ones cached.
+	hasSlowState bool
 
 	load        Load
 	loadExpires time.Time
@@ -148,6 +155,9 @@ func (c *computation) cost(sequence []int) uint64 {
 // next takes a sequence from the queue if the window has room for it, or returns nil.
 func (c *computation) next() []int {
 	if c.err != nil || len(c.queue) == 0 {
+		return nil
+	}
+	if c.Window.Serial && c.inFlight > 0 {
 		return nil
 	}
 	sequence := c.queue[0]
@@ -212,7 +222,12 @@ func (c *computation) computeOne(ctx context.Context, i int) (r Result, err erro
 func (c *computation) observe(r Result) {
 	w := &c.Window
 	w.Responsive = r.Took < c.load.Timeout/2
-	switch code := errs.CodeOf(r.Err); {
+	code := errs.CodeOf(r.Err)
+	if r.Took > maxOverloadLatency && !c.Follows {
+		c.hasSlowState = true
+		w.Serial = w.Serial || code == errs.Unavailable
+	}
+	switch {
 	case code == errs.Unavailable, code == errs.Busy: // after a crash, every fold in flight is a suspect
 		w.Extra = 0
 		w.Share = 0
