@@ -145,15 +145,21 @@ func alternativeName(n *filter.Syntax) string {
 		selects := n.Form == filter.FormMember || n.Form == filter.FormHas
 		return selects && n.Args[0].Form == filter.FormVariable && n.Args[0].Name == "data"
 	}
-	if n.Form != filter.FormCall || n.Name != "?:" || n.Args[0].Form != filter.FormHas || !isField(n.Args[0]) {
+	if n.Form != filter.FormCall || n.Name != "?:" {
 		return ""
 	}
-	tested := n.Args[0].Name
-	isOtherField := func(n *filter.Syntax) bool { return isField(n) && n.Name != tested }
-	if n.Args[1].Contains(isOtherField) || !n.Args[2].Contains(isOtherField) {
+	test, guarded, fallback := n.Args[0], n.Args[1], n.Args[2]
+	if test.Form == filter.FormCall && test.Name == "!" {
+		test, guarded, fallback = test.Args[0], fallback, guarded
+	}
+	if test.Form != filter.FormHas || !isField(test) {
 		return ""
 	}
-	return tested
+	isOtherField := func(n *filter.Syntax) bool { return isField(n) && n.Name != test.Name }
+	if guarded.Contains(isOtherField) || !fallback.Contains(isOtherField) {
+		return ""
+	}
+	return test.Name
 }
 
 // isOfCapturedRow reports whether a reference is to a part of a row event, which describes the whole row.

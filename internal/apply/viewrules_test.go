@@ -89,6 +89,7 @@ func TestStaleRowNotes(t *testing.T) {
 		`columns: {a: data.a * data.a, b: "sum(data.items.map(i, i.n * i.price))"}`:    "",
 		`columns: {a: "has(data.a.b) ? data.a.b : null", name: data.after.name}`:       "",
 		`columns: {a: "has(data.by) ? data.by : data.author"}`:                         "",
+		`columns: {a: "!has(data.by) ? data.author : data.by"}`:                        "",
 		`columns: {a: "double(has(data.a) ? data.a : has(data.b) ? data.b : data.c)"}`: "",
 		`columns: {a: "(has(data.a) ? data.a : data.b) * data.c"}`:                     "(a)",
 		`columns: {a: "(has(data.a) ? data.a : 1) * data.c"}`:                          "(a)",

@@ -12,8 +12,8 @@ import (
 
 // lookup combines the reads of one node in all inputs.
 type lookup struct {
-	// exists is set if some input has the field, or an alternative to it.
-	exists bool
+	// exists is set if some input has the field, and hasAlternative if one has an alternative to it.
+	exists, hasAlternative bool
 	// mayExist is set if some input can have fields that its type does not declare.
 	mayExist bool
 	// missed is a read that found nothing, in topics. parents has the types in which it looked.
@@ -28,8 +28,10 @@ func (l *lookup) add(e *evaluation, r read) {
 	switch {
 	case in.typ == nil:
 		l.mayExist = l.mayExist || !isSystemEvent(in.name)
-	case r.exists() || r.hasAlternative:
+	case r.exists():
 		l.exists = true
+	case r.hasAlternative:
+		l.hasAlternative = true
 	default:
 		isInherited := in.lineage.topic != "" // an earlier definition of the source may have written the field
 		l.mayExist = l.mayExist || in.isAssumed || isInherited || r.presence == declared.Unlisted
@@ -53,7 +55,7 @@ func (a *analysis) checkPaths(s *site) {
 	}
 	for n := range s.syntax.All {
 		l := lookups[n]
-		if l == nil || l.exists {
+		if l == nil || l.exists || l.hasAlternative && !l.looksMisspelled() {
 			continue
 		}
 		for _, name := range slices.Compact(l.topics) {
@@ -62,8 +64,14 @@ func (a *analysis) checkPaths(s *site) {
 	}
 }
 
+// looksMisspelled reports whether an input that has neither the field nor an alternative has a similar name. Given
+// Sold{customer} and Resold{buyer}, has(data.byer) ? data.byer : data.customer is valid, but finds nothing in Resold.
+func (l *lookup) looksMisspelled() bool {
+	return len(l.parents) > 0 && suggest.DidYouMean(l.missed.name, applicationFields(declared.Union(l.parents...))) != ""
+}
+
 func (l *lookup) finding(topicName string) Finding {
-	f := Finding{Type: UnknownField, Fails: !l.mayExist, Remedy: "correct the name, or declare the field"}
+	f := Finding{Type: UnknownField, Fails: !l.mayExist && !l.hasAlternative, Remedy: "correct the name, or declare the field"}
 	f.Cause = fmt.Sprintf("reads %s, which is not declared in any event that it receives from %s", l.missed.path, topicName)
 	if l.missed.variable == "state" {
 		f.Cause = fmt.Sprintf("reads %s, which is not declared in the state of %s", l.missed.path, topicName)

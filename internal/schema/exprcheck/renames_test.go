@@ -2,6 +2,7 @@ package exprcheck
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -114,7 +115,7 @@ func TestOneAlternativeIsEnough(t *testing.T) {
 			expect(t, d.catalog(t), UnknownField, with("plcae", "saet"))
 		}
 		findings := deployment{running: before, candidate: after}.catalog(t).Check(parse(t, with("plcae", "seat")))
-		if len(findings) == 0 || !findings[0].Fails {
+		if !slices.ContainsFunc(findings, func(f Finding) bool { return f.Fails }) {
 			t.Errorf("%s: got %v, want a failure for the misspelled new name", form, findings)
 		}
 	}
@@ -133,4 +134,12 @@ func TestTypoNextToAnAlternative(t *testing.T) {
 		`value has(data.plcae) || data.paid`, `value has(data.place) && has(data.plcae)`,
 		`value has(data.place) && !has(data.plcae)`, `value has(data.place) || data.piad`,
 		`value [has(data.place) ? data.place : data.seat, data.seat]`, `owners data.place, data.plcae`)
+}
+
+// Sold has the alternative, which must not hide that the expression finds no owner in Resold.
+func TestMisspelledAlternativeWarns(t *testing.T) {
+	c := deployment{candidate: "Sold: {customer: string}, Resold: {buyer: string}"}.catalog(t)
+	expect(t, c, "unknown_field?", `owners 'has(data.byer) ? data.byer : data.customer'`)
+	expect(t, c, "", `owners 'has(data.buyer) ? data.buyer : data.customer'`,
+		`owners 'has(data.client) ? data.client : data.customer'`)
 }
