@@ -373,6 +373,19 @@ def with_function_in_comment(state, _):
     return state
 
 
+def with_docstring(state, _):
+    """Keep the newest items.
+
+    x.maxlen is 2, so there is no need to call is_unbounded.
+    """
+    return state
+
+
+def with_docstring_and_repair(state, _):
+    """Restore the bound."""
+    return None if is_unbounded(state.x) else state
+
+
 def with_guard(state, _):
     if state.x.maxlen is not None and len(state.x) == state.x.maxlen:
         state.x.popleft()
@@ -388,6 +401,8 @@ def with_repair_after_hash_sign(state, _):
     [
         (with_comment, 2),
         (with_function_in_comment, 2),
+        (with_docstring, 2),
+        (with_docstring_and_repair, None),
         (with_guard, 2),
         (lambda state, _: state, 2),  # x.maxlen is 2
         (with_repair_after_hash_sign, None),

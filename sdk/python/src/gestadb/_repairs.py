@@ -55,12 +55,16 @@ def _words(source: str) -> set[str]:
 
 
 def _without_comments(source: str) -> str:
+    """Remove the comments and docstrings."""
     lines = source.split("\n")
+    previous = None
     with contextlib.suppress(tokenize.TokenError, SyntaxError):  # the lines of a lambda may be a partial statement
         for token in tokenize.generate_tokens(io.StringIO(source).readline):
-            if token.type == tokenize.COMMENT:
-                row, column = token.start
-                lines[row - 1] = lines[row - 1][:column].rstrip()
+            is_docstring = token.type == tokenize.STRING and previous == tokenize.INDENT
+            if token.type == tokenize.COMMENT or is_docstring:
+                (first, column), (last, _) = token.start, token.end
+                lines[first - 1 : last] = [lines[first - 1][:column].rstrip(), *[""] * (last - first)]
+            previous = token.type
     return "\n".join(lines)
 
 
