@@ -166,7 +166,7 @@ func (p *buildPlan) authorizeDefinition(ctx context.Context, d *resource.Declara
 	if !p.declaration.GetServes() {
 		denial.Message += "; the permission to query the view is enough once this build's handlers have started"
 	} else if !isView(d) {
-		denial.Message += "; an admin can also apply the same definition first, if it has no inline secret"
+		denial.Message += "; an admin can also apply the same definition first, unless it has an inline secret or copies states"
 	}
 	return &denial
 }
