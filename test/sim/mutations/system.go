@@ -178,8 +178,8 @@ var System = []Mutation{
 	{
 		Rule: "receipt: the copies of unsearched events are not named",
 		File: "internal/retention/ownership/receipt.go",
-		Old:  "p.addRecorded(r.Copies)",
-		New:  "_ = r.Copies",
+		Old:  "p.addRecorded(copies)",
+		New:  "_ = copies",
 	},
 	{
 		Rule: "receipt: a later deletion reopens an owner's receipt",
