@@ -77,7 +77,7 @@ func (p *buildPlan) describeSkipped(ctx context.Context, old *earlierDefinition)
 		f.Remedy = "to restore the name, run gesta apply on this definition with was: " + old.current.Name
 		return f
 	}
-	f.Subject = fmt.Sprintf("%s is skipped, because version %d has replaced the build's definition",
+	f.Subject = fmt.Sprintf("%s stays at version %d, which has replaced the build's definition",
 		name, old.current.Version().Change)
 	command := fmt.Sprintf("gesta rollback %s %d", name, old.version)
 	f.Fails = p.dryRun && p.canRollBack(ctx, old)
