@@ -17,6 +17,8 @@ PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 RUNS      ?= 20
 RACE      ?= $(if $(HAVE_CC),true,false)
 
+PACKAGES_DIR ?= dist/local
+
 # Tests use the same seeds in every run, except in test-long, stress and the soak tests.
 TEST_SEED  ?= 1
 RAPID_SEED ?= 1
@@ -99,13 +101,16 @@ BUF_VERSION := 1.57.2
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare bench-growth pgo mutate fuzz soak-hostile clean
-.PHONY: test-core test-system test-system-long soak-system
+.PHONY: packages test-core test-system test-system-long soak-system
 .NOTPARALLEL:
 
 ##@ Every day
 
 build: ## build bin/gesta quickly (PGO=auto optimizes it for production)
 	@tools/build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
+
+packages: build ## build wheels and npm packages of bin/gesta and the SDKs in dist/local (PACKAGES_DIR=DIR selects another)
+	@tools/sdk local '$(PACKAGES_DIR)' bin/gesta$$(go env GOEXE)
 
 # Some quick tests wait for timers, so more packages run at once than there are cores. If memory is the limit,
 # GOMAXPROCS also bounds the parallel tests within each package.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/gesta-db/gesta/deploy/release/archive"
 )
 
 // chartContents lists the files and directories of the packaged chart.
@@ -22,23 +24,23 @@ func (r *release) packageChart() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeTarGz(f, r.at, r.addChartFiles), f.Close())
+	return errors.Join(archive.WriteTarGz(f, r.at, r.addChartFiles), f.Close())
 }
 
-func (r *release) addChartFiles(add adder) error {
+func (r *release) addChartFiles(add archive.Adder) error {
 	charts := filepath.Join(r.root, "deploy", "helm")
 	for _, part := range chartContents {
 		err := fs.WalkDir(os.DirFS(charts), "gesta/"+part, func(name string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || isEditorFile(name) {
 				return err
 			}
-			return add(name, filepath.Join(charts, name), 0o644)
+			return add.Copy(name, filepath.Join(charts, name), 0o644)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return add("gesta/LICENSE", filepath.Join(r.root, "LICENSE"), 0o644)
+	return add.Copy("gesta/LICENSE", filepath.Join(r.root, "LICENSE"), 0o644)
 }
 
 // isEditorFile reports whether a file is hidden or an editor's backup. Helm would render it as a template.

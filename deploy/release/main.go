@@ -1,6 +1,6 @@
-// Command release builds the release artifacts. Each platform gets a binary and an archive with man pages and shell
-// completions, and Linux also gets packages and container images. The release includes the Helm chart, the SDKs,
-// checksums, third-party licenses and a software bill of materials.
+// Command release builds the release artifacts. Each platform gets a binary, an archive with man pages and shell
+// completions, a wheel and an npm package. Linux also gets distribution packages and container images. The release
+// includes the Helm chart, the SDKs, checksums, third-party licenses and a software bill of materials.
 //
 //	go run . -to DIR -version VERSION PLATFORM...
 //
@@ -80,6 +80,9 @@ func (r *release) make(names []string, repository string) (err error) {
 		return err
 	}
 	if err := r.buildSDKs(); err != nil {
+		return err
+	}
+	if err := r.wrapBinaries(all); err != nil {
 		return err
 	}
 	if repository != "" {

@@ -155,7 +155,7 @@ func TestSDKs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, pattern := range []string{
-		"gestadb-*-py3-none-any.whl", "gestadb-*.tgz", "gestadb-[0-9]*[0-9].jar", "gestadb-[0-9]*-javadoc.jar",
+		"gestadb-*-py3-none-any.whl", "gestadb-[0-9]*.tgz", "gestadb-[0-9]*[0-9].jar", "gestadb-[0-9]*-javadoc.jar",
 		"gestadb-spring-boot-starter-*.pom",
 	} {
 		if found, _ := filepath.Glob(filepath.Join(r.to, pattern)); len(found) != 1 {
