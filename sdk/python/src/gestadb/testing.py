@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import http.client
+import importlib.metadata
 import json
 import os
 import shutil
@@ -62,10 +63,11 @@ class Server:
 
 @contextlib.contextmanager
 def server(*args: str, binary: str | os.PathLike[str] = "gesta", timeout: float = 60.0) -> Iterator[Server]:
-    """Run `gesta serve` with these additional arguments, on free ports and with a temporary data directory."""
-    program = shutil.which(os.fspath(binary))
-    if program is None:
-        raise FileNotFoundError(f"cannot find the program {binary}; install Gesta and add it to PATH, or pass binary")
+    """Run `gesta serve` with these additional arguments, on free ports and with a temporary data directory.
+
+    The program is searched for in PATH, and then in the installed package gestadb-server.
+    """
+    program = _find_program(os.fspath(binary))
     env = {name: value for name, value in os.environ.items() if not name.startswith("GESTA_")}
     env["GESTA_TIMERS_TEST_CLOCK"] = "true"
     with tempfile.TemporaryDirectory(prefix="gesta-") as directory:
@@ -81,6 +83,29 @@ def server(*args: str, binary: str | os.PathLike[str] = "gesta", timeout: float 
         finally:
             process.kill()  # the data is discarded, so there is no reason to wait for open calls
             process.wait()
+
+
+def _find_program(binary: str) -> str:
+    # PATH lacks the package's program if the environment is not activated, as in `.venv/bin/pytest`.
+    program = shutil.which(binary) or shutil.which(binary, path=_package_directory())
+    if program is None:
+        raise FileNotFoundError(
+            f"cannot find the program {binary}; add it to PATH, pass binary, or install the server's wheel: "
+            "run `make packages` in a clone of Gesta, and then `pip install CLONE/dist/local/*.whl`"
+        )
+    return program
+
+
+def _package_directory() -> str:
+    """Return the directory in which the package gestadb-server has installed its program, or "" if there is none."""
+    try:
+        files = importlib.metadata.files("gestadb-server") or []
+    except importlib.metadata.PackageNotFoundError:
+        return ""
+    for file in files:
+        if file.name in ("gesta", "gesta.exe"):
+            return str(Path(file.locate()).resolve().parent)
+    return ""
 
 
 def _await_ready(process: subprocess.Popen[bytes], log: Path, timeout: float) -> Any:

@@ -10,9 +10,10 @@ import { checkInteger } from "../codec.js";
 import { type ErrorCode, GestaError, messageOf } from "../errors.js";
 import type { ClientOptions } from "../options.js";
 import { within } from "../time.js";
+import { INSTALL_ADVICE, withInstalledServer } from "./installed.js";
 
 export interface ServerOptions {
-  /** The program to run. The default is `gesta`, from PATH. */
+  /** The program to run. The default is `gesta`, from PATH or else from the installed server package. */
   binary?: string | undefined;
   /** Additional arguments for `gesta serve`. */
   args?: readonly string[] | undefined;
@@ -48,7 +49,7 @@ export async function server({ binary = "gesta", args = [], env = {}, client: cl
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("GESTA_"));
   const child = spawn(binary, ["serve", ...args], {
     stdio: ["ignore", "ignore", "pipe"],
-    env: { ...Object.fromEntries(inherited), GESTA_GRPC: "127.0.0.1:0", GESTA_HTTP: "127.0.0.1:0", GESTA_TIMERS_TEST_CLOCK: "true", ...env, GESTA_DATA: dataDirectory, GESTA_LOG_FORMAT: "json" },
+    env: { ...Object.fromEntries(inherited), GESTA_GRPC: "127.0.0.1:0", GESTA_HTTP: "127.0.0.1:0", GESTA_TIMERS_TEST_CLOCK: "true", ...env, PATH: withInstalledServer(env.PATH ?? process.env.PATH), GESTA_DATA: dataDirectory, GESTA_LOG_FORMAT: "json" },
   });
   const exited = new Promise((resolve) => child.once("close", resolve));
   const killOnExit = () => {
@@ -65,7 +66,7 @@ export async function server({ binary = "gesta", args = [], env = {}, client: cl
 
   const log: string[] = [];
   const ready = new Promise<{ grpc: string; http: string }>((resolve, reject) => {
-    child.on("error", (error) => reject(new Error(`${error.message}; install gesta and add it to PATH`)));
+    child.on("error", (error) => reject(new Error(`${error.message}; ${INSTALL_ADVICE}`)));
     void exited.then((status) => reject(new Error(`it exited with status ${String(status)}`)));
     createInterface({ input: child.stderr }).on("line", (line) => {
       if (line.includes('"msg":"ready"')) resolve(JSON.parse(line) as { grpc: string; http: string });
