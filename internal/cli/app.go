@@ -36,6 +36,7 @@ import (
 type commands struct {
 	Serve  servecmd.ServeCmd    `cmd:"" name:"serve" group:"everyday" help:"Start a Gesta server."`
 	Demo   servecmd.DemoCmd     `cmd:"" name:"demo" group:"everyday" help:"Run a guided demo on a temporary server with a sample data set."`
+	Dev    servecmd.DevCmd      `cmd:"" name:"dev" group:"everyday" help:"Run your application with a development node, or run a local cluster for failover testing."`
 	Status clustercmd.StatusCmd `cmd:"" name:"status" group:"everyday" help:"Show the status of a server and its shards, and the cluster's problems."`
 	Send   entitycmd.SendCmd    `cmd:"" name:"send" group:"everyday" help:"Send a command to an entity (aggregate)."`
 	State  entitycmd.StateCmd   `cmd:"" name:"state" group:"everyday" help:"Show an entity's current state, or its state at a past revision or time."`
@@ -72,7 +73,6 @@ type commands struct {
 	Access accesscmd.AccessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
 	Tokens accesscmd.TokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`
 
-	Dev     servecmd.DevCmd       `cmd:"" name:"dev" group:"cluster" help:"Run a local multi-node cluster for development and failover testing."`
 	Cluster clustercmd.ClusterCmd `cmd:"" name:"cluster" group:"cluster" help:"Show cluster health, manage nodes, and transfer leadership."`
 	Shards  clustercmd.ShardsCmd  `cmd:"" name:"shards" group:"cluster" help:"List, add, move and replicate shards."`
 	Bench   benchcmd.BenchCmd     `cmd:"" name:"bench" group:"cluster" help:"Benchmark a server or a disk."`
@@ -223,13 +223,16 @@ func dispatch(a *command.App, args []string, nodeOptions []node.Option) error {
 }
 
 // checkFlagValues rejects flags with an empty value, which usually comes from an unset shell variable. For example, an
-// append with --id "" would be written again on every retry. Server settings may be empty. It also records whether
-// --timeout and --addr were given.
+// append with --id "" would be written again on every retry. Server settings may be empty. It also records which
+// flags were given.
 func checkFlagValues(a *command.App, parsed *kong.Context) error {
 	serve := runsServer(parsed.Selected())
 	for _, p := range parsed.Path {
 		a.TimeoutGiven = a.TimeoutGiven || p.Flag != nil && p.Flag.Name == "timeout"
 		a.AddrGiven = a.AddrGiven || p.Flag != nil && p.Flag.Name == "addr" && !p.Resolved
+		if p.Flag != nil && !p.Resolved {
+			a.GivenFlags = append(a.GivenFlags, p.Flag.Name)
+		}
 		if p.Flag == nil || serve && isSetting(p.Flag) || !isEmpty(p.Flag.Target) {
 			continue
 		}

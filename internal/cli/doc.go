@@ -13,6 +13,7 @@
 // The commands guarantee the following:
 //   - Data goes to standard output, and all other messages go to standard error.
 //   - The exit code comes from the error table in package errs. It is 0 on success and 130 after an interrupt.
+//     "gesta dev -- COMMAND" passes on the exit code of its command.
 //   - Output is a table with one line per row or, with -o json, one JSON object per line.
 //   - Event data never reaches a terminal as control characters.
 //   - Rows are never omitted without a note on standard error.

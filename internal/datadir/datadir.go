@@ -71,6 +71,18 @@ func OpenWith(fsys vfs.FS, dir, nodeID string, random func() uint64) (*Dir, erro
 	return f, nil
 }
 
+// CheckUnused returns an error unless dir is empty or is a data directory that no process has open.
+func CheckUnused(fsys vfs.FS, dir string) error {
+	if err := checkDataDir(fsys, dir); err != nil {
+		return err
+	}
+	lock, err := lockDataDir(fsys, dir)
+	if err != nil {
+		return err
+	}
+	return lock.Close()
+}
+
 func createDataDir(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return invalidSetting("data", "cannot be created: %w", err)

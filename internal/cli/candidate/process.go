@@ -25,6 +25,15 @@ const (
 // withheld lists the variables through which the CLI reaches the real server.
 var withheld = []string{"GESTA_ADDR", "GESTA_TOKEN", "GESTA_TOKEN_FILE", "GESTA_CREDENTIALS", "GESTA_DATA", "GESTA_TLS_CA"}
 
+// Environ returns the environment of a program that must use the server at addr instead of the user's own.
+func Environ(environ []string, addr string) []string {
+	environ = slices.DeleteFunc(slices.Clone(environ), func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		return slices.Contains(withheld, name)
+	})
+	return append(environ, "GESTA_ADDR="+addr)
+}
+
 // Process is a running candidate. It is safe for concurrent use.
 type Process struct {
 	*Server
@@ -41,11 +50,7 @@ func Start(args, environ []string, timeout time.Duration, fail context.CancelCau
 		return nil, errs.New(errs.Internal, "cannot listen for the candidate: %w", err)
 	}
 	p := &Process{Server: Serve(l, timeout, fail), cmd: exec.Command(args[0], args[1:]...), exited: make(chan struct{})}
-	environ = slices.DeleteFunc(slices.Clone(environ), func(pair string) bool {
-		name, _, _ := strings.Cut(pair, "=")
-		return slices.Contains(withheld, name)
-	})
-	p.cmd.Env = append(environ, "GESTA_ADDR="+l.Addr().String(), "GESTA_REHEARSAL=1")
+	p.cmd.Env = append(Environ(environ, l.Addr().String()), "GESTA_REHEARSAL=1")
 	p.cmd.Stdout = &p.output
 	p.cmd.Stderr = &p.output
 	p.cmd.SysProcAttr = localcluster.SysProcAttr()

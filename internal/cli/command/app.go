@@ -17,6 +17,7 @@ type App struct {
 	Ctx             context.Context
 	TimeoutGiven    bool                   // --timeout was given explicitly
 	AddrGiven       bool                   // --addr was given on the command line
+	GivenFlags      []string               // names of the flags on the command line
 	OnUnreachable   func(reason string)    // called after each failed attempt to reach a server; may be nil
 	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
 	noAdminToken    atomic.Bool            // the user gave no token, and no admin token was found

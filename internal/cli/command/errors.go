@@ -15,6 +15,12 @@ import (
 // ExitInterrupted is the conventional exit code of a process that was terminated by Ctrl-C.
 const ExitInterrupted = 130
 
+// ExitCode is the exit code of another program, with which the CLI exits without a message.
+type ExitCode int
+
+// Error describes the exit code.
+func (c ExitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
+
 // HintedError is an error with advice for the user.
 type HintedError struct {
 	error
@@ -45,6 +51,10 @@ func WithFlagName(err error, field, flag string) error {
 
 // Fail prints an error with its hints, and returns the exit code for its error code.
 func (a *App) Fail(err error) int {
+	var exit ExitCode
+	if errors.As(err, &exit) {
+		return int(exit)
+	}
 	if errors.Is(err, context.Canceled) && a.Ctx.Err() != nil {
 		return a.interrupted(err)
 	}

@@ -30,20 +30,31 @@ const certLifetime = 10 * 365 * 24 * time.Hour
 // setUpAuth creates the certificate and admin token if they do not exist, and adds them to the nodes' flags. Nodes
 // without TLS can still join while the cluster is in permissive mode.
 func (f *Fleet) setUpAuth() error {
-	cert, key, token := filepath.Join(f.o.Dir, certFile), filepath.Join(f.o.Dir, keyFile), filepath.Join(f.o.Dir, tokenFile)
+	cert, key := filepath.Join(f.o.Dir, certFile), filepath.Join(f.o.Dir, keyFile)
 	if _, err := os.Stat(cert); os.IsNotExist(err) {
 		if err := f.createCertificate(cert, key); err != nil {
 			return err
 		}
 	}
-	if _, err := os.Stat(token); os.IsNotExist(err) {
-		if err := os.WriteFile(token, []byte("gesta_"+strings.ToLower(rand.Text())+"\n"), 0o600); err != nil {
-			return err
-		}
+	token, err := EnsureAdminToken(f.o.Dir)
+	if err != nil {
+		return err
 	}
 	f.o.Args = append(slices.Clone(f.o.Args), "--tls-peer-cert", cert, "--tls-peer-key", key, "--tls-peer-ca", cert, "--tls-mode", "prefer",
 		"--admin-token-file", token)
 	return nil
+}
+
+// EnsureAdminToken returns the path of the admin token in dir. It creates both if they do not exist.
+func EnsureAdminToken(dir string) (string, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	file := filepath.Join(dir, tokenFile)
+	if _, err := os.Stat(file); !os.IsNotExist(err) {
+		return file, nil
+	}
+	return file, os.WriteFile(file, []byte("gesta_"+strings.ToLower(rand.Text())+"\n"), 0o600)
 }
 
 // createCertificate writes a self-signed certificate that is valid for all nodes.

@@ -22,17 +22,29 @@ import (
 
 // DevCmd is "gesta dev".
 type DevCmd struct {
-	Nodes int    `name:"nodes" default:"3" placeholder:"N" help:"Number of nodes (default 3)."`
-	Data  string `name:"data" default:"gesta-dev" placeholder:"DIR" help:"Directory for the nodes' data and logs. Reuse it to restart the same cluster (default gesta-dev)."`
-	GRPC  string `name:"grpc" env:"GESTA_DEV_GRPC" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"gRPC address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7070)."`
-	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7080)."`
-	Peer  string `name:"peer" env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7090)."`
+	Nodes int    `name:"nodes" default:"3" placeholder:"N" help:"Number of nodes of a cluster (default 3)."`
+	Data  string `name:"data" default:"gesta-dev" placeholder:"DIR" help:"Directory for the nodes' data and logs. Reuse it to restart with the same data (default gesta-dev)."`
+	GRPC  string `name:"grpc" env:"GESTA_DEV_GRPC" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"gRPC address of the first node; the other nodes use consecutive ports. An existing cluster keeps its addresses (default 127.0.0.1:7070)."`
+	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the first node; the other nodes use consecutive ports. An existing cluster keeps its addresses (default 127.0.0.1:7080)."`
+	Peer  string `name:"peer" env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of a cluster's first node; the other nodes use consecutive ports. An existing cluster keeps its addresses (default 127.0.0.1:7090)."`
 	Logs  bool   `name:"logs" help:"Also print the nodes' logs to the terminal."`
+
+	Reset   bool     `name:"reset" help:"Delete the node's data first. Requires a command."`
+	Refold  bool     `name:"refold" help:"Rebuild views and constraints whenever a handler attaches, even if fold appears unchanged. Requires a command."`
+	Command []string `arg:"" optional:"" name:"command" passthrough:"partial" help:"Your application's executable and its arguments, after --."`
 }
 
 // Help returns the detailed help for gesta dev.
 func (DevCmd) Help() string {
-	return `Runs each node as a separate process and reads these commands from the terminal:
+	return `With a command, starts one node for development and runs the command with GESTA_ADDR set to the node's address:
+
+    gesta dev -- uvicorn app:app --reload
+
+You can edit types, fold and resources without new versions, and the node has a test clock. Its data is in gesta-dev/single, and its log
+in gesta-dev/single.log. When the command exits, its remaining processes and then the node are stopped, and the exit code is the
+command's. See docs/reference/start.md#development.
+
+Without a command, runs a cluster with each node as a separate process, and reads these commands from the terminal:
 
     kill N    kill node N, to simulate a crash
     stop N    shut node N down gracefully
@@ -53,6 +65,18 @@ type devSession struct {
 
 // Run executes the command.
 func (c *DevCmd) Run(a *command.App) error {
+	args, err := c.applicationArgs(a)
+	if err != nil {
+		return err
+	}
+	if len(args) > 0 {
+		return c.runApplication(a, args)
+	}
+	return c.runCluster(a)
+}
+
+// runCluster runs the nodes of a cluster, and executes the commands that the user types.
+func (c *DevCmd) runCluster(a *command.App) error {
 	if c.Nodes < 1 {
 		return errs.New(errs.Invalid, "--nodes is %d; it must be at least 1", c.Nodes).With("field", "nodes")
 	}

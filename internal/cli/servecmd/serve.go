@@ -153,12 +153,16 @@ func (c *ServeCmd) LoadWithDataDir(a *command.App, defaults map[string]string, d
 // Serve runs a server until the command is interrupted.
 func (c *ServeCmd) Serve(a *command.App, config node.Config, log *slog.Logger, extra ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
+	opts := append(c.options(a, config, log), extra...)
+	return node.Run(a.Ctx, config, append(opts, c.nodeOptions...)...)
+}
+
+// options returns the node options that every server has.
+func (c *ServeCmd) options(a *command.App, config node.Config, log *slog.Logger) []node.Option {
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: c.DerivedSecrets}
 	opts := append(Connectors(secrets, dir), node.WithConsole(console.Files()), node.WithVersion(a.Version), node.WithLogger(log))
-	opts = append(opts, node.WithConfigSources(c.sources))
-	opts = append(opts, extra...)
-	return node.Run(a.Ctx, config, append(opts, c.nodeOptions...)...)
+	return append(opts, node.WithConfigSources(c.sources))
 }
 
 // Connectors returns the options that add all sinks, sources and backup stores to a node. SQLite sinks store their files
