@@ -106,9 +106,14 @@ BUF_VERSION := 1.57.2
 
 ##@ Every day
 
+# SDK_SOURCE is the default of `gesta init --from`. It is passed in the environment, because a path can contain a quote.
+SDK_SOURCE ?= $(CURDIR)
+build: export STAMPED_SOURCE = $(SDK_SOURCE)
 build: ## build bin/gesta quickly (PGO=auto optimizes it for production)
-	@tools/build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
+	@tools/build -ldflags '$(LDFLAGS)'" -X \"main.sdkSource=$$STAMPED_SOURCE\"" -o bin/ ./cmd/gesta
 
+# The projects of a packaged binary install those packages, and so compile nothing.
+packages: SDK_SOURCE = $(if $(filter /%,$(firstword $(PACKAGES_DIR))),,$(CURDIR)/)$(PACKAGES_DIR)
 packages: build ## build wheels and npm packages of bin/gesta and the SDKs in dist/local (PACKAGES_DIR=DIR selects another)
 	@tools/sdk local '$(PACKAGES_DIR)' bin/gesta$$(go env GOEXE)
 

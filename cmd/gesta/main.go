@@ -12,8 +12,13 @@ import (
 // version is set by the linker in release builds.
 var version string
 
+// sdkSource is where the projects of "gesta init" get the SDK. "make build" sets it, but a release does not.
+var sdkSource string
+
 func main() {
-	os.Exit(cli.Main(os.Args[1:], cli.ProcessEnvironment(buildVersion())))
+	process := cli.ProcessEnvironment(buildVersion())
+	process.SDKSource = sdkSource
+	os.Exit(cli.Main(os.Args[1:], process))
 }
 
 // buildVersion returns the release version. It falls back to the module version recorded by the go command, which

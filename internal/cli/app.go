@@ -25,6 +25,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/entitycmd"
 	"github.com/gesta-db/gesta/internal/cli/eventcmd"
 	"github.com/gesta-db/gesta/internal/cli/importcmd"
+	"github.com/gesta-db/gesta/internal/cli/initcmd"
 	"github.com/gesta-db/gesta/internal/cli/resourcecmd"
 	"github.com/gesta-db/gesta/internal/cli/servecmd"
 	"github.com/gesta-db/gesta/internal/cli/sqlcmd"
@@ -36,6 +37,7 @@ import (
 type commands struct {
 	Serve  servecmd.ServeCmd    `cmd:"" name:"serve" group:"everyday" help:"Start a Gesta server."`
 	Demo   servecmd.DemoCmd     `cmd:"" name:"demo" group:"everyday" help:"Run a guided demo on a temporary server with a sample data set."`
+	Init   initcmd.InitCmd      `cmd:"" name:"init" group:"everyday" help:"Create a project in Python, TypeScript, Java or Go."`
 	Dev    servecmd.DevCmd      `cmd:"" name:"dev" group:"everyday" help:"Run your application with a development node, or run a local cluster for failover testing."`
 	Status clustercmd.StatusCmd `cmd:"" name:"status" group:"everyday" help:"Show the status of a server and its shards, and the cluster's problems."`
 	Send   entitycmd.SendCmd    `cmd:"" name:"send" group:"everyday" help:"Send a command to an entity (aggregate)."`
@@ -95,7 +97,7 @@ type commands struct {
 // description is the introduction of gesta --help.
 const description = `Gesta is an event-sourcing database in a single binary.
 
-Run "gesta serve" to start a server, or "gesta demo" for a guided tour.`
+Run "gesta serve" to start a server, "gesta demo" for a guided tour, or "gesta init" to create a project.`
 
 // groups maps command groups to their headings in the help.
 var groups = kong.Groups{

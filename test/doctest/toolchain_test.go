@@ -171,7 +171,9 @@ func goArchive(t *testing.T) []byte {
 func TestBuildsWithoutGo(t *testing.T) {
 	testkit.Slow(t, "builds the binary with a downloaded toolchain")
 	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench|test)/`)
-	f := newBareMachine(t, func(name string) bool { return !tests.MatchString(name) })
+	f := newBareMachine(t, func(name string) bool {
+		return !tests.MatchString(name) || strings.HasPrefix(name, "examples/starter/") // the binary embeds these
+	})
 	f.publish(goArchive(t))
 	out, err := f.run("make", "build", "PGO=off")
 	if err != nil || !strings.Contains(out, "Go is not installed; downloading "+f.from) {
@@ -179,6 +181,11 @@ func TestBuildsWithoutGo(t *testing.T) {
 	}
 	if out, err := f.run(filepath.Join(f.dir, "bin", "gesta"), "version"); err != nil || !strings.Contains(out, "go"+f.archiveName()[2:6]) {
 		t.Errorf("gesta version: %v\n%s", err, out)
+	}
+	_, err = f.run(filepath.Join(f.dir, "bin", "gesta"), "init", "python", "project")
+	requirements, _ := os.ReadFile(filepath.Join(f.dir, "project", "requirements.txt"))
+	if want := f.dir + "/sdk/python"; err != nil || !strings.Contains(string(requirements), want) {
+		t.Errorf("gesta init: %v; want a project that requires %s:\n%s", err, want, requirements)
 	}
 	if out, err := f.run("make", "-n", "test"); err != nil || f.fetched.Load() != 1 {
 		t.Errorf("after that Go was fetched %d times, %v\n%s", f.fetched.Load(), err, out)

@@ -42,6 +42,7 @@ type Env struct {
 
 	Environ   []string // in the format of os.Environ
 	Version   string
+	SDKSource string // default of gesta init --from; empty if the build recorded none
 	Program   string // path of this executable, for commands that start servers
 	InvokedAs string // name by which it was invoked, for suggested commands
 
