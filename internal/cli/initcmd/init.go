@@ -3,11 +3,11 @@ package initcmd
 import (
 	"cmp"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
@@ -86,15 +86,11 @@ func askForSource(err error) error {
 		`a directory of packages works too, such as dist/local after "make packages"`)
 }
 
-var plainWord = regexp.MustCompile(`^[\w@+=:,./-]+$`)
-
-// shellWord quotes an argument of a suggested command, if necessary.
+// shellWord quotes an argument of a suggested command, if necessary. cmd.exe does not understand single quotes.
 func shellWord(s string) string {
-	switch {
-	case plainWord.MatchString(s):
-		return s
-	case runtime.GOOS == "windows":
+	word := usertext.ShellWord(s)
+	if runtime.GOOS == "windows" && word != s {
 		return `"` + s + `"`
 	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return word
 }
