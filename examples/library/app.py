@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Annotated, Any
 from uuid import UUID, uuid4
 
-from fastapi import FastAPI, Form, Request
+from fastapi import Depends, FastAPI, Form, Request
 from fastapi.exceptions import RequestValidationError
 from fastapi.responses import HTMLResponse, RedirectResponse, Response
 from fastapi.sse import EventSourceResponse
 from fastapi.staticfiles import StaticFiles
-from gestadb import Command, GestaError, Rejected, start_async
+from gestadb import AsyncClient, Command, GestaError, Rejected, start_async
 from jinja2 import Environment, FileSystemLoader
 from pydantic import NaiveDatetime
 
@@ -20,14 +20,20 @@ from books import Add, Lend, Shelve, books
 from members import MAX_LOANS, Borrow, Join, Leave, Return, members
 
 HERE = Path(__file__).parent
-db = start_async("library", [members, books], HERE / "resources.yaml")
 
 
 @asynccontextmanager
-async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    async with db:
-        yield
+async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, AsyncClient]]:
+    async with start_async("library", [members, books], HERE / "resources.yaml") as db:
+        yield {"db": db}
 
+
+async def database(request: Request) -> AsyncClient:
+    db: AsyncClient = request.state.db
+    return db
+
+
+Database = Annotated[AsyncClient, Depends(database)]
 
 templates = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True)
 templates.globals.update(new_id=uuid4, max_loans=MAX_LOANS)
@@ -46,7 +52,7 @@ def see(path: str) -> Response:
 # Books
 
 
-async def search(words: str) -> list[dict[str, Any]]:
+async def search(db: AsyncClient, words: str) -> list[dict[str, Any]]:
     if not words.strip():
         return await db.query("select * from books order by title collate nocase")
     sql = """select books.* from books_search join books on books.rowid = books_search.rowid
@@ -55,12 +61,12 @@ async def search(words: str) -> list[dict[str, Any]]:
 
 
 @app.get("/")
-async def catalog(q: str = "") -> Response:
-    return page("books.html", q=q, books=await search(q))
+async def catalog(db: Database, q: str = "") -> Response:
+    return page("books.html", q=q, books=await search(db, q))
 
 
 @app.post("/books/{key}")
-async def add_book(key: UUID, form: Annotated[Add, Form()]) -> Response:
+async def add_book(db: Database, key: UUID, form: Annotated[Add, Form()]) -> Response:
     await db.execute(books, str(key), form, id=f"add-{key}")
     return see("/")
 
@@ -69,34 +75,35 @@ async def add_book(key: UUID, form: Annotated[Add, Form()]) -> Response:
 
 
 @app.get("/members")
-async def list_members() -> Response:
+async def list_members(db: Database) -> Response:
     sql = """select key, name, email, active, count(book) as loans from members left join loans using (key)
              group by key order by name collate nocase"""
     return page("members.html", members=await db.query(sql))
 
 
 @app.post("/members/{key}")
-async def join(key: UUID, form: Annotated[Join, Form()]) -> Response:
+async def join(db: Database, key: UUID, form: Annotated[Join, Form()]) -> Response:
     await db.execute(members, str(key), form, id=f"join-{key}")
     return see(f"/members/{key}")
 
 
 @app.get("/members/{key}")
-async def show_member(key: str, q: str = "") -> Response:
+async def show_member(db: Database, key: str, q: str = "") -> Response:
     member = (await db.state(members, key)).state
     sql = "select book, title, due, status from loans join books on books.key = book where loans.key = ? order by due"
-    return page("member.html", key=key, member=member, loans=await db.query(sql, [key]), q=q, books=await search(q))
+    loans = await db.query(sql, [key])
+    return page("member.html", key=key, member=member, loans=loans, q=q, books=await search(db, q))
 
 
 @app.post("/members/{key}/erasure")
-async def erase_member(key: str) -> Response:
+async def erase_member(db: Database, key: str) -> Response:
     await db.execute(members, key, Leave())
     await db.erase_owner("member", key, now=True)
     return see(f"/members/{key}/erasure")
 
 
 @app.get("/members/{key}/erasure")
-async def show_receipt(key: str) -> Response:
+async def show_receipt(db: Database, key: str) -> Response:
     return page("receipt.html", receipt=await db.owner_erasure("member", key))
 
 
@@ -104,13 +111,13 @@ async def show_receipt(key: str) -> Response:
 
 
 @app.post("/members/{key}/borrow/{book}")
-async def borrow(key: str, book: str, id: UUID) -> Response:
+async def borrow(db: Database, key: str, book: str, id: UUID) -> Response:
     await db.transact([Command(members, key, Borrow(book)), Command(books, book, Lend())], id=str(id))
     return see(f"/members/{key}")
 
 
 @app.post("/members/{key}/return/{book}")
-async def return_book(key: str, book: str, id: UUID) -> Response:
+async def return_book(db: Database, key: str, book: str, id: UUID) -> Response:
     await db.transact([Command(members, key, Return(book)), Command(books, book, Shelve())], id=str(id))
     return see(f"/members/{key}")
 
@@ -121,7 +128,7 @@ async def overdue() -> Response:
 
 
 @app.get("/overdue/live", response_class=EventSourceResponse)
-async def overdue_live() -> AsyncIterator[str]:
+async def overdue_live(db: Database) -> AsyncIterator[str]:
     sql = """select loans.key, name, title, due from loans join members using (key) join books on books.key = book
              where status = 'overdue' order by due limit 1000"""
     async for loans in db.watch(sql):
@@ -129,7 +136,7 @@ async def overdue_live() -> AsyncIterator[str]:
 
 
 @app.get("/history")
-async def history(at: NaiveDatetime | None = None) -> Response:
+async def history(db: Database, at: NaiveDatetime | None = None) -> Response:
     sql = """select loans.key, name, title, due from loans join members using (key) join books on books.key = book
              order by due"""
     loans = await db.query(sql, at=at.replace(tzinfo=UTC) if at else None)
@@ -137,7 +144,7 @@ async def history(at: NaiveDatetime | None = None) -> Response:
 
 
 @app.get("/statistics")
-async def statistics() -> Response:
+async def statistics(db: Database) -> Response:
     sql = """select strftime('%Y-%m', time) as month, count(*) as loans from events
              where topic = 'book' and type = 'Lent' group by month order by month desc"""
     return page("statistics.html", months=await db.query(sql))

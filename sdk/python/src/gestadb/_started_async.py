@@ -29,7 +29,7 @@ def start_async(
 ) -> "AsyncStartedClient":
     """Return a client that does what `start` does when it is awaited, or when its `async with` block is entered.
 
-    It can therefore be created at module level, and started in the lifespan of a web application.
+    A client starts only once. Create it in the lifespan of a web application, so that each test can start a new one.
     """
     client = AsyncStartedClient(strict=True, **options)
     client._build = Build(client, service, kinds, resources, serve, build, process, cache_size, start_timeout)
