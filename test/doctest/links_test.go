@@ -129,6 +129,15 @@ func TestRecipes(t *testing.T) {
 	checkSnippets(t, guides, "java", "examples/java/src/main/java/recipes/*.java")
 }
 
+// TestTutorialsQuoteTheTemplates checks that the tutorials' code is part of the projects that test/starter runs.
+func TestTutorialsQuoteTheTemplates(t *testing.T) {
+	python, typescript := pages(t, "docs/getting-started/python.md"), pages(t, "docs/getting-started/typescript.md")
+	checkSnippets(t, python, "python", "examples/starter/python/*.py")
+	checkSnippets(t, python, "yaml", "examples/starter/python/resources.yaml")
+	checkSnippets(t, typescript, "ts", "examples/starter/typescript/src/*.ts")
+	checkSnippets(t, typescript, "yaml", "examples/starter/typescript/resources.yaml")
+}
+
 // TestSpringCode checks that the code for Spring Boot is part of the tested example.
 func TestSpringCode(t *testing.T) {
 	p := readPage(t, "docs/reference/java.md")

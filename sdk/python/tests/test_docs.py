@@ -13,13 +13,12 @@ import gestadb
 import gestadb.testing
 import pytest
 
-from shared import ROOT, TIMEOUT, apply, background, fails, python, run
+from shared import ROOT, TIMEOUT, apply, background, python, run
 
 OVERVIEW = Path(__file__).with_name("overview.py")
 EXAMPLES = ROOT / "examples"
 README = ROOT / "README.md"
 REFERENCE = ROOT / "docs/reference/python.md"
-QUICKSTART = ROOT / "docs/getting-started/python.md"
 # Runs a program with a longer default timeout, which a loaded machine needs.
 RUN = f"""
 import gestadb, runpy, sys
@@ -35,57 +34,6 @@ def blocks(page, language):
 
 def joined(page, language):
     return "".join(text for _, text in blocks(page, language))
-
-
-def save_quickstart(directory):
-    for file, text in blocks(QUICKSTART, "python") + blocks(QUICKSTART, "yaml"):
-        (directory / file).write_text(text)
-
-
-def edit(file, old, new):
-    assert old in file.read_text()
-    file.write_text(file.read_text().replace(old, new))
-
-
-def check_quickstart(node, directory):
-    assert python(node, "-B", "-c", RUN, "app.py", cwd=directory) == joined(QUICKSTART, "text")
-
-
-def test_quickstart(tmp_path):
-    save_quickstart(tmp_path)
-    rehearsal = re.findall("^gesta entities rehearse (.*) -- ", joined(QUICKSTART, "sh"), re.M)[-1].split()
-    with gestadb.testing.server() as node:
-        python(node, "-B", "-c", "import test_tickets as t; t.test_sell()", cwd=tmp_path)
-        check_quickstart(node, tmp_path)
-        with background(node, "-B", "serve.py", cwd=tmp_path), node.client(TIMEOUT) as db:
-            with fails("rejected"):  # by the handler, which has therefore read its files
-                db.execute("ticket", "t-1", {"customer": "c-1", "seat": "A9", "price": "1"}, name="Sell")
-            edit(tmp_path / "tickets.py", "sold:", "sold_at:")
-            edit(tmp_path / "resources.yaml", "sold]", "sold_at]")
-            edit(tmp_path / "tickets.py", "version=1", "version=2")
-            candidate = ["--", sys.executable, "-B", "app.py"]
-            run(node, "gesta", "entities", "rehearse", f"--timeout={TIMEOUT}s", *rehearsal, *candidate, cwd=tmp_path)
-            check_quickstart(node, tmp_path)
-
-
-def test_quickstart_tests_catch_a_value_that_start_refuses(node, tmp_path):
-    save_quickstart(tmp_path)
-    edit(tmp_path / "test_app.py", "node.addr", f"node.addr, timeout={TIMEOUT}")
-    program = "import test_app; test_app.test_sales()"
-    python(node, "-B", "-c", program, cwd=tmp_path)
-    edit(tmp_path / "tickets.py", " at: datetime\n", " at: datetime\n    fee: object = Decimal(1)\n")
-    with pytest.raises(AssertionError, match=r"cannot store .*data\.fee"):
-        python(node, "-B", "-c", program, cwd=tmp_path)
-
-
-def test_quickstart_with_refolding(tmp_path):
-    save_quickstart(tmp_path)
-    with gestadb.testing.server("--refold") as node:
-        check_quickstart(node, tmp_path)
-        edit(tmp_path / "tickets.py", "sold:", "sold_at:")
-        edit(tmp_path / "resources.yaml", "sold]", "sold_at]")
-        edit(tmp_path / "tickets.py", " at: datetime\n", ' at: datetime\n    note: str = ""\n')
-        check_quickstart(node, tmp_path)
 
 
 def test_readme(tmp_path):

@@ -11,15 +11,13 @@ rmSync("build", { recursive: true, force: true });
 cpSync("conformance", "build/conformance", { recursive: true });
 cpSync("bench/application.ts", "build/bench/application.ts");
 cpSync("test/programs", "build/programs", { recursive: true });
-for (const example of ["typescript", "node-http"]) cpSync(`${root}/examples/${example}/src`, `build/examples/${example}/src`, { recursive: true });
+cpSync(`${root}/examples/typescript/src`, "build/examples/typescript/src", { recursive: true });
 
-// A block after <!-- file: NAME --> is saved as that file. The other blocks of a page form one program, page.ts.
-for (const [section, title] of [["getting-started", "typescript"], ["reference", "typescript"], ["guides", "sql-tools"]]) {
-  const files = new Map();
+// The blocks of a page form one program, page.ts.
+for (const [section, title] of [["reference", "typescript"], ["guides", "sql-tools"]]) {
   const page = readFileSync(`${root}/docs/${section}/${title}.md`, "utf8");
-  for (const [, name = "page.ts", code] of page.matchAll(/(?:<!-- file: (\S+) -->\n)?```ts\n(.*?)```/gs)) files.set(name, (files.get(name) ?? "") + code);
   mkdirSync(`build/docs/${section}`, { recursive: true });
-  for (const [name, code] of files) writeFileSync(`build/docs/${section}/${name}`, code);
+  writeFileSync(`build/docs/${section}/page.ts`, [...page.matchAll(/```ts\n(.*?)```/gs)].map(([, code]) => code).join(""));
 }
 
 const compilerOptions = { target: "es2023", lib: ["es2023"], module: "nodenext", types: ["node"], strict: true, skipLibCheck: true };
