@@ -67,6 +67,7 @@ var table = []row{
 	{"./test/compat", none, integration, none},
 	{"./test/doctest", none, integration, none},
 	{"./test/sdk", none, integration, none},
+	{"./test/starter", none, integration, none},
 	{"./test/stress", none, integration, none},
 
 	// The commands are tested as separate processes, unlike the libraries that they use.
