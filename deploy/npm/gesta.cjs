@@ -75,24 +75,16 @@ function forwardSignals(child) {
   };
 }
 
-/**
- * Leaves Ctrl-C to the child. Windows sends it to every process of the console, and Node.js terminates its children
- * when it exits.
- * @returns {() => Promise<void>}
- */
-function ignoreConsoleSignals() {
-  process.on("SIGINT", () => {});
-  process.on("SIGBREAK", () => {});
-  return async () => {};
-}
-
 /** @returns {Promise<void>} */
 async function main() {
+  // From here on, a signal must not end this process before the child.
+  for (const signal of [...FORWARDED_SIGNALS, "SIGBREAK"]) process.on(signal, () => {});
   const child = spawn(binaryPath(), process.argv.slice(2), { stdio: "inherit" });
   await once(child, "spawn");
-  const finish = process.platform === "win32" ? ignoreConsoleSignals() : forwardSignals(child);
+  // Windows sends Ctrl-C to every process of the console, and there Node.js terminates its children when it exits.
+  const finish = process.platform === "win32" ? undefined : forwardSignals(child);
   const [code, signal] = /** @type {[number, null] | [null, NodeJS.Signals]} */ (await once(child, "exit"));
-  await finish();
+  await finish?.();
   if (signal === null) process.exit(code);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);

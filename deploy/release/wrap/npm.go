@@ -35,21 +35,18 @@ func (w *writer) writeNpmBinary(target platform, binary string) error {
 // writeNpmLauncher writes the package that provides the command gesta. It depends on the packages with the binaries,
 // of which npm installs the one for its platform.
 func (w *writer) writeNpmLauncher() error {
-	versions, optional := manifest{}, manifest{}
-	for _, binary := range w.Binaries {
-		name := platforms[binary.Platform].npmName()
-		versions[name], optional[name] = w.version, manifest{"optional": true}
-	}
 	fields := manifest{
 		"bin":     manifest{"gesta": "gesta.cjs"},
 		"main":    "index.cjs",
 		"engines": manifest{"node": ">=20.19"},
 	}
-	if w.Local {
-		// After `npm install gestadb-server-1.2.3.tgz` without the binary's file, npm would look up an optional
-		// dependency in the registry, where the name may be a stranger's. It never fetches an optional peer.
-		fields["peerDependencies"], fields["peerDependenciesMeta"] = versions, optional
-	} else {
+	// A local launcher declares no dependency, and finds the binary's package next to itself. Otherwise, after
+	// `npm install gestadb-server-1.2.3.tgz` alone, npm would fetch that name from the registry, from a stranger.
+	if !w.Local {
+		versions := manifest{}
+		for _, binary := range w.Binaries {
+			versions[platforms[binary.Platform].npmName()] = w.version
+		}
 		fields["optionalDependencies"] = versions
 	}
 	return w.writeNpmPackage(launcherName, fields, func(add archive.Adder) error {
