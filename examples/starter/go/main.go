@@ -1,0 +1,60 @@
+// Command boxoffice sells tickets over HTTP. Its process also runs the entity and the consumer.
+package main
+
+import (
+	"context"
+	_ "embed"
+	"flag"
+	"log"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+//go:embed resources.yaml
+var resources string
+
+var service = client.Service{Name: "box-office", Kinds: []client.Kind{tickets}}
+
+func main() {
+	listen := flag.String("listen", "127.0.0.1:8000", "the address of the HTTP API")
+	flag.Parse()
+	if err := run(*listen); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// run serves until the process is interrupted, or the HTTP server or the consumer fails.
+func run(listen string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+
+	db, err := client.Start(ctx, client.Options{}, service, client.WithResources(resources))
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+
+	server := &http.Server{Addr: listen, Handler: routes(db), ReadTimeout: 10 * time.Second}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return consumeReceipts(ctx, db) })
+	group.Go(func() error {
+		slog.Info("serving", "url", "http://"+listen)
+		if err := server.ListenAndServe(); err != http.ErrServerClosed {
+			return err
+		}
+		return nil
+	})
+	group.Go(func() error {
+		<-ctx.Done()
+		return server.Shutdown(context.Background()) // waits for the requests in progress
+	})
+	return group.Wait()
+}
