@@ -2,9 +2,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
-	"flag"
 	"log"
 	"log/slog"
 	"net/http"
@@ -24,9 +24,7 @@ var resources string
 var service = client.Service{Name: "box-office", Kinds: []client.Kind{tickets}}
 
 func main() {
-	listen := flag.String("listen", "127.0.0.1:8000", "the address of the HTTP API")
-	flag.Parse()
-	if err := run(*listen); err != nil {
+	if err := run("127.0.0.1:" + cmp.Or(os.Getenv("PORT"), "8000")); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -11,9 +11,11 @@ func setUpJava(from source) (setup, error) {
 	if err != nil {
 		return setup{}, err
 	}
-	commands = append(commands, "mvn -f "+shellWord(filepath.Join(clone, "sdk", "java"))+" install")
+	// The project depends on this snapshot version. With a release number such as 0.7.0, a user who skips this step would
+	// make Maven look for the SDK on Central, where a stranger could publish it. Maven never asks Central for a snapshot.
+	commands = append(commands, "mvn -f "+shellWord(filepath.Join(clone, "sdk", "java"))+" install -Drevision=local-SNAPSHOT")
 	return setup{
 		replacements: []string{"{{install}}", strings.Join(commands, "\n")},
-		commands:     append(commands, "mvn test"),
+		commands:     append(commands, "mvn test", "gesta dev -- mvn spring-boot:run"),
 	}, nil
 }
