@@ -117,7 +117,8 @@ func TestIndexIsComplete(t *testing.T) {
 
 // TestGoCode checks that every Go snippet in the documentation is part of a compiled program.
 func TestGoCode(t *testing.T) {
-	checkSnippets(t, pages(t, "README.md", "docs"), "go", "examples/*/*.go", "examples/*/*/*.go", "client/*_test.go", "client/sqldriver/*_test.go")
+	checkSnippets(t, pages(t, "README.md", "docs"), "go", "examples/*/*.go", "examples/*/*/*.go",
+		"examples/starter/go/*.go.template", "client/*_test.go", "client/sqldriver/*_test.go")
 }
 
 // TestRecipes checks that the recipes in Python, TypeScript and Java are part of tested programs.

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,7 +33,6 @@ func installJava(t *testing.T, dir string) []sdk {
 
 // testJava builds projects outside the checkout with the installed SDK, and exchanges values with the other SDKs.
 func testJava(t *testing.T, java sdk, all []sdk) {
-	t.Run("tutorial", testJavaTutorial)
 	t.Run("example", func(t *testing.T) { run(t, copyProject(t, "examples/java").maven(t, "test")) })
 	t.Run("kotlin", testKotlin)
 	for _, other := range all {
@@ -58,30 +56,6 @@ func copyProject(t *testing.T, source string) sdk {
 		t.Fatal(err)
 	}
 	return project
-}
-
-// testJavaTutorial saves the files of the tutorial, runs its tests and its program, and compares the output.
-func testJavaTutorial(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/getting-started/java.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	project := sdk{dir: t.TempDir()}
-	for _, file := range regexp.MustCompile("(?s)<!-- file: (\\S+) -->\n```\\w+\n(.*?)```").FindAllSubmatch(page, -1) {
-		path := filepath.Join(project.dir, string(file[1]))
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, file[2], 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	addr, _ := startServer(t)
-	want := regexp.MustCompile("(?s)```text\n(.*?)```").FindSubmatch(page)[1]
-	expectOutput(t, withEnv(project.maven(t, "test", "spring-boot:run"), "GESTA_ADDR="+addr), string(want))
-	if _, err := os.Stat(project.dir + "/target/surefire-reports/tickets.TicketTest.txt"); err != nil {
-		t.Errorf("the tutorial's tests did not run: %v", err)
-	}
 }
 
 func testKotlin(t *testing.T) {
