@@ -137,6 +137,12 @@ func TestTutorialsQuoteTheTemplates(t *testing.T) {
 	checkSnippets(t, python, "yaml", "examples/starter/python/resources.yaml")
 	checkSnippets(t, typescript, "ts", "examples/starter/typescript/src/*.ts")
 	checkSnippets(t, typescript, "yaml", "examples/starter/typescript/resources.yaml")
+
+	java, golang := pages(t, "docs/getting-started/java.md"), pages(t, "docs/getting-started/entities.md")
+	checkSnippets(t, java, "java", "examples/starter/java/src/*/java/boxoffice/*.java")
+	checkSnippets(t, java, "yaml", "examples/starter/java/src/main/resources/resources.yaml")
+	checkSnippets(t, golang, "go", "examples/starter/go/*.go*")
+	checkSnippets(t, golang, "yaml", "examples/starter/go/resources.yaml")
 }
 
 // TestSpringCode checks that the code for Spring Boot is part of the tested example.
