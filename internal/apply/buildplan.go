@@ -53,6 +53,8 @@ type buildPlan struct {
 	abandoned   []string
 	records     []resource.Item // the changed records of types
 	hasNewTypes bool
+	// misread holds the changes of events that the records admit only because the node refolds.
+	misread []evolution.Misread
 	// isUnsafeRollback is set by checkOtherConstraint.
 	isUnsafeRollback bool
 	// A failing finding refuses any start but a restart. A notice never does.
@@ -154,6 +156,7 @@ func (p *buildPlan) checkTypes(ctx context.Context) error {
 		p.hasNewTypes = p.hasNewTypes || a.IsNew
 		if p.recordsTypes(k.Name, a) {
 			p.records = append(p.records, resource.Item{Kind: resource.KindTypes, Name: k.Name, Spec: a.Record})
+			p.misread = append(p.misread, a.Misread...)
 		}
 	}
 	return nil

@@ -57,6 +57,8 @@ type BuildOptions struct {
 	Limits         *limits.Limits
 	// Refold is entity.Config.Refold.
 	Refold bool
+	// OnMisread is called if Refold has admitted a build that may not decode the stored events of a type as before.
+	OnMisread func(ctx context.Context, kind, eventType, change string)
 }
 
 // Builds implements the Builds service. Both calls make a buildPlan, and only StartBuild stores it.
@@ -115,6 +117,9 @@ func (b *Builds) start(
 	}
 	if err != nil {
 		return err
+	}
+	for _, m := range p.misread {
+		b.OnMisread(ctx, m.Kind, m.Event, m.Change)
 	}
 	if err := p.rebuildRolledBackViews(ctx); err != nil { // before the hold, which marks them as used
 		return err

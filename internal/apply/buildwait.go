@@ -143,6 +143,8 @@ func (w *buildWait) handlers() (all []obstacle) {
 				subject: "the handler of " + k.Name, reason: "it has not attached", isStalled: true,
 				isNew: isMissing && p.resumed == nil,
 			})
+		} else if d.IsCheckingFold {
+			all = append(all, obstacle{subject: "the handler of " + k.Name, reason: "it is computing a sample of states"})
 		}
 	}
 	return all

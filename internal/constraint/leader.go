@@ -24,7 +24,8 @@ type Log interface {
 type States interface {
 	// State returns the state on which a command at a revision would be decided, as JSON if possible.
 	State(ctx context.Context, kind, key string, revision uint64) (*event.State, error)
-	// Basis describes what a kind's states depend on besides their events. It is empty if no handler is attached.
+	// Basis describes what a kind's states depend on besides their events. It is empty if no handler is attached,
+	// or while it is unknown whether a new one has another fold.
 	Basis(kind string) string
 	// HasInt64Text reports whether a kind has Protobuf states whose 64-bit integers also act as their text, on all
 	// nodes that have its handlers.

@@ -101,7 +101,13 @@ func (h *Attached) Sent() { h.d.runOnLoop(func(c *Core) { c.Sent(h.a) }) }
 
 // Drain stops new tasks for the handler. A drain message follows the last task.
 func (h *Attached) Drain(reason string) {
-	h.d.runOnLoop(func(c *Core) { c.Drain(h.a, reason) })
+	drain := func() { h.d.runOnLoop(func(c *Core) { c.Drain(h.a, reason) }) }
+	if checker := h.d.cfg.FoldChecker; checker != nil {
+		// A script may store an event and exit at once. The next edit of its fold probably concerns that very event.
+		checker.afterUpdate(drain)
+		return
+	}
+	drain()
 }
 
 // Detach removes the handler and reassigns its tasks in flight.

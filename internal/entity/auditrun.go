@@ -213,26 +213,35 @@ func (a *auditRun) fold(ctx context.Context, at EntityRevision, base uint64) (Ou
 
 // run runs a fold of an entity on the audited handler. The outcome has no state if the handler cannot read the events, or
 // does not return a complete one.
-func (a *auditRun) run(ctx context.Context, key string, f *fold) (outcome Outcome, err error) {
-	conf := a.binding.conf
-	now := a.d.clock.Now()
+func (a *auditRun) run(ctx context.Context, key string, f *fold) (Outcome, error) {
+	outcome, err := a.d.foldOn(ctx, a.binding, key, f)
+	if !a.binding.conf.producesState(outcome.State) {
+		return Outcome{}, err
+	}
+	return outcome, err
+}
+
+// foldOn runs a fold of an entity on one handler, until the deadline of ctx. The outcome has no state if the handler cannot
+// read the events.
+func (d *Dispatcher) foldOn(ctx context.Context, b *binding, key string, f *fold) (outcome Outcome, err error) {
+	now := d.clock.Now()
 	deadline, _ := ctx.Deadline()
 	f.call = &Call{
-		Request: Request{Kind: conf.Name, Key: key}, Background: true,
+		Request: Request{Kind: b.conf.Name, Key: key}, Background: true,
 		Received: now, Deadline: now.Add(time.Until(deadline)),
 	}
-	f.kind = a.binding.kind
-	f.audited = a.binding
+	f.kind = b.kind
+	f.audited = b
 	done := make(chan struct{})
 	f.done = func(o *Outcome, failure error) {
-		if failure == nil && o != nil && conf.producesState(o.State) {
+		if failure == nil && o != nil {
 			outcome = *o
 		}
 		err = failure
 		close(done)
 	}
-	if !a.d.runOnLoop(func(c *Core) { c.folds.begin(f) }) {
-		return Outcome{}, a.d.stopErr()
+	if !d.runOnLoop(func(c *Core) { c.folds.begin(f) }) {
+		return Outcome{}, d.stopErr()
 	}
 	<-done
 	return outcome, err

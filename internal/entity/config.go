@@ -32,6 +32,8 @@ type Config struct {
 	// Refold makes an edit of a fold take effect when its handler attaches, for development on a single node. Snapshots are
 	// ignored where the history is complete, and each handler takes over its kinds, even if it cannot read all events.
 	Refold bool
+	// FoldChecker requires Refold. If it is nil, every handler counts as an edit.
+	FoldChecker *FoldChecker
 	// Descriptors describes the Protobuf messages that handlers do not. It may be nil.
 	Descriptors Descriptors
 	// Migrations returns the current schema migrations. It may be nil.

@@ -207,6 +207,9 @@ func (d *Dispatcher) Deployment(kind string) Deployment {
 	if d.cfg.Descriptors != nil && d.cfg.Descriptors.HasMessages(kind) {
 		deployment.HasProtobufStates = true
 	}
+	if d.cfg.Refold && deployment.LastAttach != 0 {
+		deployment.FoldID, deployment.IsCheckingFold = d.foldID(kind, deployment.LastAttach)
+	}
 	return deployment
 }
 

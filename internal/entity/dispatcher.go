@@ -107,6 +107,10 @@ func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	if cfg.SampleEvents != nil && !cfg.Refold {
 		d.group.Go(d.auditLoop)
 	}
+	if checker := cfg.FoldChecker; checker != nil {
+		checker.d = d
+		d.group.Go(func() { checker.run(d.ctx) })
+	}
 	for range numReaders {
 		d.group.Go(d.readLoop)
 	}

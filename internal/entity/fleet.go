@@ -70,6 +70,11 @@ type Deployment struct {
 	Profiles uint64
 	// LastAttach increases whenever a handler attaches.
 	LastAttach uint64
+	// FoldID identifies the fold on a node that refolds, and is 0 on any other. States that were computed under another
+	// ID are invalid. An ID outlasts a handler, or a restart of the node, only with a FoldChecker.
+	FoldID uint64
+	// IsCheckingFold is set until a FoldChecker has determined the FoldID of a new handler.
+	IsCheckingFold bool
 	// HasLegacyNodes is set while a member runs a release that does not route by profile.
 	HasLegacyNodes bool
 	// HasProtobufStates is set if a build describes its state, or if messages are registered for the kind, with or

@@ -64,6 +64,8 @@ type binding struct {
 	stateless bool
 	// readers is the demand for the state after each decision, and eventReaders for the state after each event.
 	readers, eventReaders stateDemand
+	// foldID is its Deployment.FoldID, once it has been checked. Only the FoldChecker uses it.
+	foldID uint64
 	capabilities
 }
 

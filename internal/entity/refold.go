@@ -27,6 +27,21 @@ func (k *kind) removeHandler(b *binding) {
 	}
 }
 
+// foldID returns Deployment.FoldID and Deployment.IsCheckingFold for a kind that has a handler.
+func (d *Dispatcher) foldID(kind string, lastAttach uint64) (id uint64, isChecking bool) {
+	if d.cfg.FoldChecker == nil {
+		return d.newFoldID(lastAttach), false
+	}
+	checked := d.cfg.FoldChecker.lastChecked(kind)
+	return checked.id, checked.lastAttach != lastAttach
+}
+
+// newFoldID returns an ID for one value of Deployment.LastAttach. That alone would repeat after a restart of the node, so
+// the claims of the last run's first handler would remain valid for the first handler of this one.
+func (d *Dispatcher) newFoldID(lastAttach uint64) uint64 {
+	return mix(hashOf(d.cfg.IDPrefix) + lastAttach)
+}
+
 // read performs one part of a load. With Config.Refold, it starts from a snapshot only if events have been deleted.
 func (d *Dispatcher) read(spec event.LoadSpec, b *binding) (event.LoadResult, error) {
 	if !d.cfg.Refold || spec.After > 0 || b.foldsOnce {

@@ -135,6 +135,9 @@ func (p *handlerPool) updateFleet(k *kind) {
 	if k.fleet != old {
 		p.crashes.clearReplacedBuilds(k.name, k.fleet.builds(), joined)
 	}
+	if checker := p.cfg.FoldChecker; checker != nil && k.fleet.LastAttach > old.LastAttach {
+		checker.enqueue(takeover{k.bindings[0], k.fleet.LastAttach}) // the other handlers are suspended
+	}
 }
 
 // publishReport replaces this node's report, and notifies the listener.

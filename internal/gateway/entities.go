@@ -60,8 +60,9 @@ type EntityOptions struct {
 	// Cache is entity.Config.Cache. Others provides entity.Config.PeerVersions, and may be nil.
 	Cache  *localcache.Cache
 	Others peer.Broadcaster
-	// Refold is entity.Config.Refold.
-	Refold bool
+	// Refold and FoldChecker are passed to entity.Config.
+	Refold      bool
+	FoldChecker *entity.FoldChecker
 
 	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not
 	// supported.

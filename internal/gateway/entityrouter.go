@@ -92,6 +92,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 		PendingCommands: o.PendingCommands, PendingFields: o.PendingFields, SampleEvents: log.sampleEvents, Refold: o.Refold,
 		Descriptors: o.Descriptors, Resources: o.Resources, TopicCreated: log.topicCreated, Cache: o.Cache,
+		FoldChecker: o.FoldChecker,
 	}
 	if o.Others != nil {
 		c.PeerVersions = func(ctx context.Context, kind string) []entity.SavedVersions {

@@ -22,6 +22,8 @@ type SinkStates struct {
 	ForExpressions bool
 	// Refold is entity.Config.Refold.
 	Refold bool
+	// RequiresHandler makes After fail while no handler is attached, instead of using a snapshot.
+	RequiresHandler bool
 }
 
 // After returns an entity's state at a revision, in the given version. It uses snapshot, the one stored at that
@@ -32,6 +34,9 @@ func (st SinkStates) After(
 	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
 ) (*event.State, error) {
 	version, hasHandler := st.resolveVersion(kind, version)
+	if st.RequiresHandler && !hasHandler {
+		return nil, errs.New(errs.Unavailable, "no handler is attached for entity kind %s", kind).With("reason", "no_handler")
+	}
 	if !st.Refold || !hasHandler {
 		if s := st.fromSnapshot(kind, snapshot, version); s != nil {
 			return s, nil

@@ -16,6 +16,7 @@ func (n *Node) serveBuilds() {
 		Runtime: n.gateway, Cluster: n.engine.host.Meta(), Audit: n.gateway.Audit(), Tables: n.viewUse,
 		ConstraintStatus: n.constraintServer().Status, AwaitFence: n.engine.awaitFence, IsDown: n.engine.isDown,
 		StallThreshold: n.health.Threshold(), Limits: &n.config.Limits, Refold: n.config.Refold,
+		OnMisread: n.warnOfMisreadEvents,
 	}
 	if n.views != nil {
 		o.ViewProgress = n.views.Progress

@@ -101,13 +101,13 @@ func (s constraintStates) State(ctx context.Context, kind, key string, revision 
 
 func (s constraintStates) Basis(kind string) string {
 	d := s.n.gateway.Deployment(kind)
-	if len(d.StateVersions) == 0 {
+	if len(d.StateVersions) == 0 || d.IsCheckingFold {
 		return ""
 	}
 	migrations := s.n.engine.schemas.View().Fingerprint(func(topic string) bool { return topic == kind })
 	basis := fmt.Sprintf("states %v, migrations %x", d.StateVersions, migrations)
-	if s.n.config.Refold { // every handler may have another fold
-		basis += fmt.Sprintf(", attachment %d", d.LastAttach)
+	if s.n.config.Refold {
+		basis += fmt.Sprintf(", fold %x", d.FoldID)
 	}
 	return basis
 }

@@ -92,6 +92,9 @@ type Node struct {
 	views   ViewService      // nil if the node maintains no views
 	viewUse *viewuse.Tracker // set before requests are served
 
+	folds    *entity.FoldChecker  // nil without WithSampling
+	terminal func(message string) // nil without WithTerminal
+
 	stopBackground context.CancelFunc
 	stopWebhooks   context.CancelFunc // set once the node is serving
 	serving        sync.WaitGroup
@@ -112,7 +115,7 @@ func Start(ctx context.Context, c Config, opts ...Option) (*Node, error) {
 	}
 	n := &Node{
 		config: c, log: o.log, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
-		health: o.health,
+		health: o.health, terminal: o.terminal,
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {
@@ -191,6 +194,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 			return err
 		}
 	}
+	if n.folds != nil {
+		n.folds.Load(n.engine.runNumber())
+	}
 	if c.Paused {
 		if err := n.engine.host.AutoPause(ctx); err != nil {
 			return err
@@ -265,6 +271,8 @@ func (n *Node) openGateway(o *options) {
 	n.timerControl = &timers.Controller{Meta: group, Router: n.engine.router, Others: n.engine.callOthers, TestClock: n.config.Timers.TestClock, Clock: o.clock}
 	n.timerControl.ServePeers(&n.engine.mux)
 	n.policies = retention.NewPolicies(group)
+	cache := &localcache.Cache{FS: o.fs, Dir: n.dataDir.Path(localcache.DirName), Logger: n.log}
+	n.folds = n.newFoldChecker(o, cache)
 	n.gateway = gateway.New(gateway.Options{
 		EnableHistoryImport: requireImportFeature(group),
 		Converter:           n.engine.schemas,
@@ -283,7 +291,7 @@ func (n *Node) openGateway(o *options) {
 			Shards:     entityShards{n.engine, i.Replica, i.Node},
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
-			Cache:      &localcache.Cache{FS: o.fs, Dir: n.dataDir.Path(localcache.DirName), Logger: n.log},
+			Cache:      cache,
 			Others:     n.engine.callOthers,
 			Refold:     n.config.Refold,
 			CheckPast:  n.engine.coverage.CheckState,
@@ -308,6 +316,7 @@ func (n *Node) openGateway(o *options) {
 				return group.RequireFeatureLevel(ctx, meta.FeatureViews, "a transaction")
 			},
 			ClockShift: n.timerControl.CommandShift(), Descriptors: n.engine.schemas, ShardEnd: n.engine.shardEnd,
+			FoldChecker: n.folds,
 		},
 	})
 	n.health.Register(n.rollbackProblems)
@@ -317,7 +326,7 @@ func (n *Node) openGateway(o *options) {
 		Gateway: n.gateway, Caller: subscriptionCaller, Load: n.engine.router.Load, Refold: n.config.Refold,
 		ForExpressions: true,
 	}
-	if n.config.Refold {
+	if n.config.Refold && n.folds == nil {
 		n.log.Warn("ignoring snapshots, and rebuilding views whenever a handler attaches; use --refold only for development")
 	}
 	gestav1.RegisterClusterServer(n.gateway.Admin(), n.clusterAdmin())
@@ -464,6 +473,9 @@ func (n *Node) close(ctx context.Context) error {
 	n.closeViews()
 	n.stopWebhooks()
 	n.gateway.CloseEntities()
+	if n.folds != nil {
+		n.folds.Save()
+	}
 	finishBackups()
 	n.closeServers(ctx, stageAlways)
 	if err := n.push.Close(ctx); err != nil { // must precede closing the components that the metrics read

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -86,6 +87,10 @@ type options struct {
 	views ViewEngine
 	// console holds the web console's files. If it is nil, the node serves no console.
 	console fs.FS
+
+	// sampling and terminal are nil unless the node is that of gesta dev.
+	sampling *entity.SampleLimits
+	terminal func(message string)
 
 	compactionNotice *compactionNotice // may be nil
 }

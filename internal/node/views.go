@@ -82,6 +82,9 @@ func (n *Node) startViews(o *options) (err error) {
 	}
 	states := n.states
 	states.Background = true
+	// A table may outlast its handler. If the application restarted during a rebuild, the table would otherwise continue
+	// with the snapshots of an earlier fold, and then be kept.
+	states.RequiresHandler = n.folds != nil
 	n.views, err = o.views(&ViewHost{
 		Dir: dir, Node: n.ID(), Cluster: func() string { return e.host.Identity().Cluster },
 		Gateway: n.gateway, Router: e.router, Meta: e.host.Meta(), Topic: e.shards.Topic, Feed: removals,

@@ -27,9 +27,9 @@ func (s *tableSet) definitionOf(o *Options, r *resource.Resource) (definition, e
 }
 
 // isValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the
-// newest handler if the node refolds. The caller holds the read lock.
+// newest fold if the node refolds. The caller holds the read lock.
 func (t *table) isValid(o *Options) bool {
-	return !t.foreign && t.def.Topic.equal(placementOf(o, t.plan.topic)) && !t.isFromEarlierHandler(o.States)
+	return !t.foreign && t.def.Topic.equal(placementOf(o, t.plan.topic)) && !t.isFromEarlierFold(o.States)
 }
 
 // assign returns the tables that a view needs.
@@ -91,10 +91,10 @@ func (r *reconciler) assignTable(t *table, want definition, version *uint32, ser
 		return assignment{t: t, def: next}, nil
 	}
 	next.FromEvents = needsFold(&next, serving) && !r.o.States.Refolds() // a node that refolds uses no snapshots anyway
+	next.FoldID = want.deployment(r.o.States).FoldID
 	t, err := newTable(r.o, r.tables.file.lastID.Add(1), next)
 	if err != nil {
 		return assignment{}, err
 	}
-	t.lastAttach = r.o.States.Deployment(want.Spec.Topic).LastAttach
 	return assignment{t: t, def: next, isNew: true}, nil
 }

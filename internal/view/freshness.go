@@ -55,6 +55,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
 		case difference == redefined && slices.Contains(n.current, t.def.Name):
 			v.waitFor, v.obstacle = t, "its new definition is not ready: "+s.tables.replacementReason(t)
+		case n.marks != nil && t.awaitsFoldCheck(s.o.States): // before isValid, because the check can end in between
+			v.waitFor, v.obstacle = t, foldCheckReason
 		case t.foreign || (n.marks != nil && !t.isValid(s.o)):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
 		case v.exact && t.newestLayout.Load().lacksSourceTypes():

@@ -59,6 +59,7 @@ func (r *reconciler) request() uint64 {
 func (r *reconciler) run(ctx context.Context) {
 	// Until the first refresh, the local metadata may be older than the file, and must not cause tables to be dropped.
 	refreshed := r.tables.file == nil
+	var deployed <-chan struct{}
 	for ctx.Err() == nil {
 		var err error
 		if !refreshed {
@@ -66,9 +67,12 @@ func (r *reconciler) run(ctx context.Context) {
 		}
 		requested := r.requested.Load()
 		views, _, changed := r.o.Meta.Resources(resource.KindView)
-		var deployed <-chan struct{}
-		if len(views) > 0 {
+		lastDeployed := deployed
+		if deployed = nil; len(views) > 0 {
 			deployed = r.o.States.DeploymentChanged()
+		}
+		if deployed != lastDeployed && r.o.States.Refolds() {
+			r.tables.publish(func() {}) // queries wait for the check of a fold, after which no table may change
 		}
 		r.tables.updateStartedViews(r.o)
 		if refreshed = err == nil; refreshed {

@@ -236,6 +236,7 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 	want, err := r.tables.definitionOf(r.o, view)
 	m := &gestav1.ViewStatus{View: view.Name, Node: r.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
 	var serving *table
+	isChecking := want.deployment(r.o.States).IsCheckingFold
 	r.tables.inspect(func() {
 		chosen := r.tables.selectTables(r.o, &want)
 		current := chosen.current
@@ -256,6 +257,8 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 		switch d := &current.def; {
 		case !current.built():
 			m.Reason, m.BuildProgress = current.reason(), current.fraction()
+		case isChecking:
+			m.Reason = foldCheckReason
 		case !d.Serving || d.Name != want.Name || !current.hasIndexesOf(&want.Spec):
 			m.Reason, err = "updating its table and indexes", cmp.Or(err, r.o.CheckSpace(), current.indexingFailure())
 		default:

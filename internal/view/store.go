@@ -50,7 +50,7 @@ type States interface {
 	Deployment(kind string) entity.Deployment
 	// DeploymentChanged returns a channel that is closed when the handlers of any kind change.
 	DeploymentChanged() <-chan struct{}
-	// Refolds reports whether each handler that attaches invalidates all states of its kinds.
+	// Refolds reports whether states are valid only for one Deployment.FoldID.
 	Refolds() bool
 }
 

@@ -26,8 +26,6 @@ type table struct {
 	shards []uint32
 	// history is set if the table keeps the versions of its rows.
 	history bool
-	// lastAttach is Deployment.LastAttach when the table was created, or 0 if it was loaded from the file.
-	lastAttach uint64
 	// building is the fraction of the build that is complete, or nil once the table is built.
 	building atomic.Pointer[float64]
 	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
@@ -111,6 +109,8 @@ type definition struct {
 	Layout *layout `json:"layout,omitempty"`
 	// StateVersion is the version that the table is built for; see table.version.
 	StateVersion uint32 `json:"state_version"`
+	// FoldID is Deployment.FoldID from when the table was created.
+	FoldID uint64 `json:"fold_id,omitempty"`
 	// FromEvents is set if the build folds the events instead of using snapshots.
 	FromEvents bool `json:"from_events,omitempty"`
 	// Successor is set if the table is to take over when the handlers of the view's current version have left.

@@ -242,16 +242,23 @@ func needsFold(d *definition, serving *table) bool {
 	return p.LackedHandler || (p.snapshotsDiffer() && serving.version() == d.StateVersion)
 }
 
-// isFromEarlierHandler reports whether a handler has attached since the table was created, on a node that refolds.
-func (t *table) isFromEarlierHandler(states States) bool {
+// isFromEarlierFold reports whether the fold may have changed since the table was created, on a node that refolds.
+func (t *table) isFromEarlierFold(states States) bool {
 	if !t.plan.withState || !states.Refolds() {
 		return false
 	}
 	d := states.Deployment(t.plan.topic)
 	pin := t.def.Spec.StateVersion
 	canRebuild := len(d.StateVersions) > 0 && (pin == nil || slices.Contains(d.StateVersions, *pin))
-	return canRebuild && d.LastAttach != t.lastAttach
+	return canRebuild && !d.IsCheckingFold && d.FoldID != t.def.FoldID
 }
+
+// awaitsFoldCheck reports whether it is unknown if a new handler computes the same rows.
+func (t *table) awaitsFoldCheck(states States) bool {
+	return states.Refolds() && t.def.deployment(states).IsCheckingFold
+}
+
+const foldCheckReason = "a new handler is computing a sample of states"
 
 // stateWarnings describes why the rows of a serving table may not match the states of the application.
 func (s *tableSet) stateWarnings(states States, t *table) (all []Warning) {

@@ -57,6 +57,7 @@ var table = []row{
 	{"./bench/...", none, integration, raceAll},
 	{"./test/apps/...", none, integration, raceAll},
 	{"./test/builds", none, integration, raceAll},
+	{"./test/edits", none, integration, raceAll},
 	{"./test/projection", none, integration, raceAll},
 	{"./test/rotation", none, integration, raceAll},
 	{"./test/stalls", none, integration, raceAll},

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -54,7 +55,12 @@ func (c *DevCmd) startNode(a *command.App) (*devNode, error) {
 	}
 	config.TuneMemory()
 	serve := ServeCmd{sources: sources}
-	running, err := node.Start(a.Ctx, config, serve.options(a, config, config.NewLogger(log))...)
+	options := serve.options(a, config, config.NewLogger(log))
+	options = append(options, node.WithTerminal(func(message string) { a.Note("gesta: %s", message) }))
+	if !c.Refold {
+		options = append(options, node.WithSampling(entity.DefaultSampleLimits()))
+	}
+	running, err := node.Start(a.Ctx, config, options...)
 	if err != nil {
 		_ = logFile.Close()
 		return nil, withDataHint(err)

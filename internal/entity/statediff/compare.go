@@ -7,6 +7,7 @@
 //	a view's full fold        Exact       Equal
 //	gesta entities verify     Exact       Equal
 //	gesta entities rehearse   Numeric     Equal, and the paths in --allow-change
+//	the sample of gesta dev   Exact       Equal, by hashes of Canonical
 //	the audit of snapshots    Lenient     Equal, Reordered, Undecodable
 //
 // Identical bytes are equal without being decoded. Otherwise, a verdict takes O(n log n) time for n bytes.
@@ -62,6 +63,16 @@ func Compare(before, after event.Payload, s Strictness, convert Converter) Resul
 		r.Verdict = Different
 	}
 	return r
+}
+
+// Canonical returns the same bytes for all states that are Equal with Exact strictness.
+func Canonical(state event.Payload) []byte {
+	value, ok := Exact.decode(state, nil)
+	if !ok {
+		return state.Data
+	}
+	sorted, _ := json.Marshal(value) // it has just been decoded
+	return sorted
 }
 
 // decode returns the JSON value of a state. If it has none, decode returns its bytes and false.

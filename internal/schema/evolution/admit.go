@@ -39,6 +39,15 @@ type Admission struct {
 	// IsNew is false for a restart or a rollback, even if the SDK now describes more of the types.
 	IsNew    bool
 	Findings []*gestav1.BuildFinding
+	// Misread lists the changes of events that only Request.Refold has admitted.
+	Misread []Misread
+}
+
+// Misread describes a type of an event version that does not accept everything that an earlier one does.
+type Misread struct {
+	Kind, Event string
+	// Change is a clause such as "Sold version 0 removes the field price".
+	Change string
 }
 
 // Admit checks a build against the stored record of its kind, which may be nil, and against the running builds.
@@ -50,6 +59,7 @@ func Admit(stored []byte, q Request) (Admission, error) {
 	a := Admission{IsNew: !r.contains(q.Kind)}
 	before := marshal(storedRecord{r.entries})
 	if q.Refold {
+		a.Misread = r.misread(q.Kind)
 		r = r.withoutConflicts(q)
 	} else {
 		r.addRunning(q.Running)
@@ -78,6 +88,16 @@ func (r *Record) addRunning(running []declared.Build) {
 			r.add(&declared.Kind{StateVersion: b.Kind.StateVersion})
 		}
 	}
+}
+
+// misread returns the event versions whose stored events a build may reject or decode differently.
+func (r *Record) misread(k *declared.Kind) (all []Misread) {
+	for _, s := range slotsOf(k) {
+		if lost := r.narrowing(s, k); lost != nil {
+			all = append(all, Misread{k.Name, s.Event, s.String() + " " + Summarize(lost, declared.Difference.Change)})
+		}
+	}
+	return all
 }
 
 // withoutConflicts returns the record without the slots for which a build would be refused.
