@@ -69,7 +69,7 @@ func TestOtherViewsAreInvisible(t *testing.T) {
 		const unusedSubquery = "select 1 from (select (select 1 from Salaries) as unused)"
 		statements := []string{
 			"select * from salaries", "select count(*) from main.SALARIES", "select absent from salaries", "select amount from salaries",
-			"select * from salarie", "select amont from loans", "select * from salaries_search('ann')", "select * from salaries_search_content",
+			"select * from salarie", "select * from salary", "select amont from loans", "select * from salaries_search('ann')", "select * from salaries_search_content",
 			"select amount from (select 100 as amount) natural join salaries", "select 1 from loans left join salaries using (key)",
 			"select 1 from loans join salaries using (title)", "select 'k' in salaries", "explain select * from salaries",
 			"select * from loans union select * from salaries", "with salaries as (select 1) select count(*) from salaries",

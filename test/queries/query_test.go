@@ -131,6 +131,21 @@ func TestMistakesHaveAPositionAndASuggestion(t *testing.T) {
 	})
 }
 
+func TestMissingTableThatIsATopic(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startLibrary(t)
+		f.put("shop.orders", "o-1", "{}")
+		for sql, want := range map[string]string{
+			"select * from shop.orders": "select * from events where topic = 'shop.orders', or define a view",
+			"select * from Loan":        "select * from events where topic = 'loan', or query a view of it: loans",
+		} {
+			if e := f.fail(client.CodeInvalid, client.Query{SQL: sql}); !strings.Contains(e.Message, want) {
+				t.Errorf("%s: got %q, want %q", sql, e.Message, want)
+			}
+		}
+	})
+}
+
 func TestCachedStatementFollowsTheDefinition(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := start(t)

@@ -202,6 +202,9 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	if known := x.knownNames(c, s, kind); !slices.Contains(known, word) {
 		hint = suggest.DidYouMean(word, known)
 	}
+	if kind == "table" {
+		hint = cmp.Or(x.topicHint(name), hint)
+	}
 	if v := x.scope.Table(strings.TrimSuffix(name, resource.HistorySuffix)); kind == "table" && v != nil && x.mayRead(v.Topic) {
 		hint = "; add history: true to the definition of view " + v.Name
 	}
@@ -235,6 +238,27 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 		return &missingError{err, name}
 	}
 	return err
+}
+
+// topicHint returns how to query a topic that a statement names as a table. It returns "" unless the name is that of a
+// topic that the caller may read, so that the error does not reveal other topics.
+func (x *execution) topicHint(table string) string {
+	topic := strings.ToLower(table)
+	if _, exists := x.Topic([]byte(topic)); !exists || !x.mayRead(topic) {
+		return ""
+	}
+	var views []string
+	for t := range x.scope.Tables {
+		if t.Topic == topic && t.HistoryOf == nil {
+			views = append(views, t.Name)
+		}
+	}
+	hint := "; " + topic + " is a topic, so use select * from events where topic = '" + topic + "', or "
+	if len(views) == 0 {
+		return hint + "define a view of it (see docs/reference/sql.md#views)"
+	}
+	slices.Sort(views)
+	return hint + "query a view of it: " + strings.Join(views, ", ")
 }
 
 // knownNames returns the names of a kind that the caller may use in the statement, in order.
