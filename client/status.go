@@ -40,6 +40,8 @@ type ShardStatus struct {
 	LogBytes         uint64 `json:"log_bytes"` // before compression
 	IndexBytes       uint64 `json:"index_bytes"`
 	LogDiskBytes     uint64 `json:"log_disk_bytes"` // after compression
+	// PreallocatedBytes is the space that the log has reserved for future events.
+	PreallocatedBytes uint64 `json:"-"`
 }
 
 // Status returns the status of the node that the client is using.
@@ -68,6 +70,6 @@ func shardStatus(h *gestav1.ShardStatus) ShardStatus {
 		Shard: h.GetShard(), History: h.GetHistory(), Role: h.GetRole(), Leader: h.GetLeader(), Term: h.GetTerm(),
 		LastIndex: h.GetLastIndex(), CommitIndex: h.GetCommitIndex(), AppliedIndex: h.GetAppliedIndex(), LastOffset: h.GetLastOffset(),
 		Segments: h.GetSegments(), UnsealedSegments: h.GetUnsealedSegments(), LogBytes: h.GetLogBytes(), IndexBytes: h.GetIndexBytes(),
-		LogDiskBytes: cmp.Or(h.GetLogDiskBytes(), h.GetLogBytes()),
+		LogDiskBytes: cmp.Or(h.GetLogDiskBytes(), h.GetLogBytes()), PreallocatedBytes: h.GetPreallocatedBytes(),
 	}
 }

@@ -61,6 +61,7 @@ func (s shards) Status(number uint32) *gestav1.ShardStatus {
 		LastIndex: st.Last, CommitIndex: st.Commit, AppliedIndex: st.Applied, LastOffset: st.LastEvent,
 		Segments: uint64(st.Segments), UnsealedSegments: uint64(st.UnsealedSegments),
 		LogBytes: uint64(st.LogBytes), LogDiskBytes: uint64(st.LogDiskBytes), IndexBytes: uint64(l.IndexBytes()),
+		PreallocatedBytes: uint64(l.PreallocatedBytes()),
 	}
 }
 

@@ -94,6 +94,8 @@ type Log struct {
 	o       Options
 	failure atomic.Pointer[errs.Error] // set once the log is poisoned or closed
 
+	spareBytes atomic.Int64 // the size of next when PreallocatedBytes last saw it
+
 	writing       sync.Mutex // serializes the writer's calls
 	sealing       sync.Mutex // serializes Seal and segment removal; acquire after writing
 	preallocating sync.Mutex // guards next; acquire after writing

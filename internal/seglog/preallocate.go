@@ -87,6 +87,33 @@ func (l *Log) Preallocate() error {
 	return nil
 }
 
+// PreallocatedBytes returns the unused space in the unsealed segments and in the next segment's file. It does not wait
+// for Preallocate, so it can be outdated while that runs.
+func (l *Log) PreallocatedBytes() int64 {
+	if l.preallocating.TryLock() {
+		var size int64
+		if l.next != nil {
+			size = l.next.size
+		}
+		l.spareBytes.Store(size)
+		l.preallocating.Unlock()
+	}
+	s := l.state.Load()
+	total := l.spareBytes.Load() + s.active.unusedBytes()
+	for _, full := range s.full {
+		total += full.unusedBytes()
+	}
+	return total
+}
+
+// unusedBytes returns the preallocated space after the segment's batches, which sealing releases.
+func (s *segment) unusedBytes() int64 {
+	if s.foot != nil {
+		return 0
+	}
+	return max(s.size-s.end, 0)
+}
+
 // ensureSpare ensures that the next segment's file exists with at least size bytes. The caller must hold
 // l.preallocating.
 func (l *Log) ensureSpare(size int64) error {

@@ -107,6 +107,42 @@ func TestZeroFillFollowsBatchSize(t *testing.T) {
 	}
 }
 
+func TestPreallocatedBytesAccountsForFiles(t *testing.T) {
+	disk := crashfs.New(1)
+	o := bulkOptions(disk)
+	l, _ := mustOpen(t, o)
+	steps := append([]step{preallocateStep}, bulkSteps(1, 5)...)
+	reopen := step{name: "reopen", call: func(old *Log) error {
+		err := old.Close()
+		l, _ = mustOpen(t, o)
+		return err
+	}}
+	for _, s := range append(steps, preallocateStep, reopen) {
+		if err := s.call(l); err != nil {
+			t.Fatalf("%s: %v", s.name, err)
+		}
+		names, err := disk.List(o.Dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var want int64
+		for _, name := range names {
+			f, err := disk.Open(filepath.Join(o.Dir, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			size, err := f.Size()
+			if err := errors.Join(err, f.Close()); err != nil {
+				t.Fatal(err)
+			}
+			want += size
+		}
+		if used, unused := l.DiskBytes(), l.PreallocatedBytes(); used+unused != want {
+			t.Errorf("after %s, %d bytes are used and %d preallocated, but the files have %d", s.name, used, unused, want)
+		}
+	}
+}
+
 func TestZeroFillIfAllocationFails(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, bulkOptions(allocatingFS{disk, errors.ErrUnsupported}))

@@ -107,6 +107,7 @@ type segment struct {
 	last   uint64   // head.first-1 if the segment is empty
 	end    int64    // end of the batches
 	used   int64    // logical size
+	size   int64    // of the file, with its preallocated space; valid until the segment is sealed
 	pos    []uint32 // file offset of each entry, divided by 8; 0 if compaction removed it
 	runs   []run    // the terms of the entries
 	foot   *footer  // nil until sealed; pos is nil afterwards

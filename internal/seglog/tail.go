@@ -32,7 +32,7 @@ func newTail(f *file, name string, h header) *tail {
 // view returns an immutable snapshot of the segment for readers.
 func (t *tail) view() *segment {
 	return &segment{
-		name: t.name, file: t.file, head: t.head, last: t.last, end: t.end, used: t.used,
+		name: t.name, file: t.file, head: t.head, last: t.last, end: t.end, used: t.used, size: t.size,
 		pos: t.pos[:len(t.pos):len(t.pos)], runs: t.runs[:len(t.runs):len(t.runs)], sum: t.sum, commit: t.commit,
 	}
 }

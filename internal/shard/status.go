@@ -90,6 +90,15 @@ func (s *store) IndexBytes() int64 {
 	return s.ix.Bytes()
 }
 
+// PreallocatedBytes returns the space that the log has reserved for future entries, or 0 once the shard is closed.
+func (s *store) PreallocatedBytes() int64 {
+	if s.acquire() != nil {
+		return 0
+	}
+	defer s.release()
+	return s.disk.Log.PreallocatedBytes()
+}
+
 // Index returns the index's size and cache metrics, or zero values once the shard is closed.
 func (s *store) Index() index.Metrics {
 	if s.acquire() != nil {

@@ -232,9 +232,11 @@ type ShardStatus struct {
 	// The size of the index.
 	IndexBytes uint64 `protobuf:"varint,13,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
 	// The size of the log after compression, without preallocated space. It is 0 if the server's release has no compression.
-	LogDiskBytes  uint64 `protobuf:"varint,14,opt,name=log_disk_bytes,json=logDiskBytes,proto3" json:"log_disk_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LogDiskBytes uint64 `protobuf:"varint,14,opt,name=log_disk_bytes,json=logDiskBytes,proto3" json:"log_disk_bytes,omitempty"`
+	// The space that the log has reserved for future events.
+	PreallocatedBytes uint64 `protobuf:"varint,15,opt,name=preallocated_bytes,json=preallocatedBytes,proto3" json:"preallocated_bytes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ShardStatus) Reset() {
@@ -365,6 +367,13 @@ func (x *ShardStatus) GetLogDiskBytes() uint64 {
 	return 0
 }
 
+func (x *ShardStatus) GetPreallocatedBytes() uint64 {
+	if x != nil {
+		return x.PreallocatedBytes
+	}
+	return 0
+}
+
 var File_gesta_v1_node_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_node_proto_rawDesc = "" +
@@ -387,7 +396,7 @@ const file_gesta_v1_node_proto_rawDesc = "" +
 	"\fcluster_name\x18\v \x01(\tH\x00R\vclusterName\x88\x01\x01\x12+\n" +
 	"\x0fcors_any_origin\x18\f \x01(\bH\x01R\rcorsAnyOrigin\x88\x01\x01B\x0f\n" +
 	"\r_cluster_nameB\x12\n" +
-	"\x10_cors_any_origin\"\xb2\x03\n" +
+	"\x10_cors_any_origin\"\xe1\x03\n" +
 	"\vShardStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\ahistory\x18\x02 \x01(\x06R\ahistory\x12\x12\n" +
@@ -406,7 +415,8 @@ const file_gesta_v1_node_proto_rawDesc = "" +
 	"\tlog_bytes\x18\f \x01(\x04R\blogBytes\x12\x1f\n" +
 	"\vindex_bytes\x18\r \x01(\x04R\n" +
 	"indexBytes\x12$\n" +
-	"\x0elog_disk_bytes\x18\x0e \x01(\x04R\flogDiskBytes2C\n" +
+	"\x0elog_disk_bytes\x18\x0e \x01(\x04R\flogDiskBytes\x12-\n" +
+	"\x12preallocated_bytes\x18\x0f \x01(\x04R\x11preallocatedBytes2C\n" +
 	"\x04Node\x12;\n" +
 	"\x06Status\x12\x17.gesta.v1.StatusRequest\x1a\x18.gesta.v1.StatusResponseBS\n" +
 	"\x14io.github.gestadb.v1B\tNodeProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"

@@ -57,7 +57,7 @@ func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) err
 		a.Note("more details require the observe permission; see gesta whoami")
 		return a.PrintDetails(c.OutputFlag, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readinessText(s), "problems", "unknown")
 	}
-	if err := a.PrintDetails(c.OutputFlag,
+	details := []string{
 		"address", s.Addr,
 		"node", s.NodeID,
 		"cluster", s.ClusterID,
@@ -66,7 +66,12 @@ func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) err
 		"ready", readinessText(s),
 		"problems", list.summary(),
 		"topics", display.Thousands(uint64(s.Topics)),
-		"disk free", display.BytesText(s.DiskFreeBytes)+", appends are rejected below "+display.BytesText(s.DiskFloorBytes)); err != nil {
+		"disk free", display.BytesText(s.DiskFreeBytes)+", appends are rejected below "+display.BytesText(s.DiskFloorBytes),
+	}
+	if size := preallocatedBytes(s.Shards); size > 0 { // earlier releases do not report it
+		details = append(details, "preallocated", display.BytesText(size)+", reserved on disk for future events")
+	}
+	if err := a.PrintDetails(c.OutputFlag, details...); err != nil {
 		return err
 	}
 	if _, err := a.Out.Write([]byte{'\n'}); err != nil {
@@ -76,6 +81,13 @@ func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) err
 		return err
 	}
 	return list.print(a)
+}
+
+func preallocatedBytes(shards []client.ShardStatus) (total uint64) {
+	for _, s := range shards {
+		total += s.PreallocatedBytes
+	}
+	return total
 }
 
 // statusJSON is the JSON output of gesta status.
@@ -122,7 +134,7 @@ func printShards(a *command.App, o command.OutputFlag, shards []client.ShardStat
 	for _, s := range shards {
 		if err := t.Row(display.Number(uint64(s.Shard)), s.Role, cmp.Or(s.Leader, "-"), display.Number(s.Term), display.Thousands(s.LastOffset), display.Number(s.CommitIndex-min(s.AppliedIndex, s.CommitIndex)),
 			display.Number(s.Segments), display.Number(s.UnsealedSegments), display.BytesText(s.LogBytes), display.BytesText(s.IndexBytes),
-			display.BytesText(s.LogDiskBytes+s.IndexBytes)); err != nil {
+			display.BytesText(s.LogDiskBytes+s.IndexBytes+s.PreallocatedBytes)); err != nil {
 			return err
 		}
 	}

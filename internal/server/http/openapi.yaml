@@ -1695,6 +1695,7 @@ components:
               log_bytes: {type: integer, minimum: 0, description: 'The size of the log before compression.'}
               index_bytes: {type: integer, minimum: 0, description: 'The size of the index.'}
               log_disk_bytes: {type: integer, minimum: 0, description: 'The size of the log after compression, without preallocated space.'}
+              preallocated_bytes: {type: integer, minimum: 0, description: 'The space that the log has reserved for future events.'}
     Cluster:
       type: object
       required: [cluster_id, node_id, feature, nodes, tolerates, expected, groups]

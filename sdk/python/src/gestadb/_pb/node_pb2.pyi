@@ -39,7 +39,7 @@ class StatusResponse(_message.Message):
     def __init__(self, node_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., version: _Optional[str] = ..., uptime: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., reasons: _Optional[_Iterable[str]] = ..., disk_free_bytes: _Optional[int] = ..., disk_floor_bytes: _Optional[int] = ..., topics: _Optional[int] = ..., shards: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., cluster_name: _Optional[str] = ..., cors_any_origin: bool = ...) -> None: ...
 
 class ShardStatus(_message.Message):
-    __slots__ = ("shard", "history", "role", "leader", "term", "last_index", "commit_index", "applied_index", "last_offset", "segments", "unsealed_segments", "log_bytes", "index_bytes", "log_disk_bytes")
+    __slots__ = ("shard", "history", "role", "leader", "term", "last_index", "commit_index", "applied_index", "last_offset", "segments", "unsealed_segments", "log_bytes", "index_bytes", "log_disk_bytes", "preallocated_bytes")
     SHARD_FIELD_NUMBER: _ClassVar[int]
     HISTORY_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
@@ -54,6 +54,7 @@ class ShardStatus(_message.Message):
     LOG_BYTES_FIELD_NUMBER: _ClassVar[int]
     INDEX_BYTES_FIELD_NUMBER: _ClassVar[int]
     LOG_DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
+    PREALLOCATED_BYTES_FIELD_NUMBER: _ClassVar[int]
     shard: int
     history: int
     role: str
@@ -68,4 +69,5 @@ class ShardStatus(_message.Message):
     log_bytes: int
     index_bytes: int
     log_disk_bytes: int
-    def __init__(self, shard: _Optional[int] = ..., history: _Optional[int] = ..., role: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last_index: _Optional[int] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., last_offset: _Optional[int] = ..., segments: _Optional[int] = ..., unsealed_segments: _Optional[int] = ..., log_bytes: _Optional[int] = ..., index_bytes: _Optional[int] = ..., log_disk_bytes: _Optional[int] = ...) -> None: ...
+    preallocated_bytes: int
+    def __init__(self, shard: _Optional[int] = ..., history: _Optional[int] = ..., role: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last_index: _Optional[int] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., last_offset: _Optional[int] = ..., segments: _Optional[int] = ..., unsealed_segments: _Optional[int] = ..., log_bytes: _Optional[int] = ..., index_bytes: _Optional[int] = ..., log_disk_bytes: _Optional[int] = ..., preallocated_bytes: _Optional[int] = ...) -> None: ...
