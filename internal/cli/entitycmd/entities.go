@@ -129,6 +129,7 @@ func verifyEntity(a *command.App, server *client.Client, kind, key string, descr
 	}
 	v.Revision = stored.Revision
 	snapshot := event.Payload{ContentType: stored.State.ContentType, Type: stored.State.Type, Data: stored.State.Data}
+	defer a.ExplainHandlerWait(server, kind)()
 	made, err := server.State(a.Ctx, kind, key, client.AtRevision(stored.Revision), client.FromEvents())
 	remote, isRemote := errors.AsType[*client.Error](err)
 	switch {

@@ -34,7 +34,7 @@ type SendCmd struct {
 // Help returns the detailed help for gesta send.
 func (SendCmd) Help() string {
 	return `Requires an attached handler for the entity kind. Without one, the command waits for up to --timeout and then fails with "unavailable".
-The exit code is 7 if the handler rejects the command.
+In a terminal, it reports that it is waiting. The exit code is 7 if the handler rejects the command.
 
 Examples:
 
@@ -92,7 +92,9 @@ func (c *SendCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
+	stop := a.ExplainHandlerWait(server, command.Kind)
 	outcome, err := server.Execute(a.Ctx, command)
+	stop()
 	if err != nil {
 		return c.addHint(a, command, err)
 	}
@@ -267,7 +269,9 @@ func (c *StateCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
+	stop := a.ExplainHandlerWait(server, of.Topic)
 	s, err := server.State(a.Ctx, of.Topic, of.Key, at...)
+	stop()
 	if err != nil {
 		return err
 	}

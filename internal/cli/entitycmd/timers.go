@@ -242,7 +242,11 @@ test clock, which "gesta dev" enables, refuse it.`
 
 func (c *timersAdvanceCmd) Run(a *command.App) error {
 	return withClient(a, c.Remote, func(s *client.Client) error {
+		stop := a.ExplainWait(func(ctx context.Context) string {
+			return command.MissingHandlers(ctx, s, targetKinds(ctx, s))
+		})
 		now, err := s.AdvanceTime(a.Ctx, c.Duration)
+		stop()
 		switch {
 		case err != nil:
 			return err
@@ -252,4 +256,15 @@ func (c *timersAdvanceCmd) Run(a *command.App) error {
 		a.Note("advanced the clock by %s to %s", c.Duration, display.TimeText(now))
 		return nil
 	})
+}
+
+// targetKinds returns the kinds of the entities to which actions are being delivered. It returns none after an error.
+func targetKinds(ctx context.Context, s *client.Client) (kinds []string) {
+	pending, _ := s.PendingActions(ctx, client.ActionQuery{})
+	for _, action := range pending.Actions {
+		if action.State == "pending" || action.State == "retrying" {
+			kinds = append(kinds, action.Command.Kind)
+		}
+	}
+	return kinds
 }

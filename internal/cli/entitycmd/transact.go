@@ -89,7 +89,13 @@ func (c *TransactCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
+	var kinds []string
+	for _, one := range t.Commands {
+		kinds = append(kinds, one.Kind)
+	}
+	stop := a.ExplainHandlerWait(server, kinds...)
 	result, err := server.Transact(a.Ctx, t)
+	stop()
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:
 		return command.WithHint(err, "the transaction may have been executed; it is safe to retry with "+display.FlagWord("--id", t.ID))

@@ -1,6 +1,7 @@
 package resourcecmd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -385,7 +386,22 @@ func (c *subscriptionsWaitCmd) Run(a *command.App) error {
 	for i, stream := range c.Streams {
 		streams[i].Topic, streams[i].Key, _ = strings.Cut(stream, "/")
 	}
-	return c.withClient(a, "", func(s *client.Client) error { return s.WaitForWrite(a.Ctx, c.Name, c.Position, streams...) })
+	return c.withClient(a, "", func(s *client.Client) error {
+		defer a.ExplainWait(func(ctx context.Context) string { return retryCause(ctx, s, c.Name) })()
+		return s.WaitForWrite(a.Ctx, c.Name, c.Position, streams...)
+	})
+}
+
+// retryCause returns the cause for command.App.ExplainWait if a lane of a subscription is retrying, as it does while it
+// needs a handler. Otherwise, it returns "".
+func retryCause(ctx context.Context, s *client.Client, name string) string {
+	lanes, _ := s.SubscriptionLanes(ctx, name)
+	for _, lane := range lanes {
+		if lane.State == "retrying" {
+			return "subscription " + name + ", which is retrying: " + lane.Reason
+		}
+	}
+	return ""
 }
 
 // laneLag formats a lane's lag. The server does not count the events of blocked streams, each of which has at least one.

@@ -2,6 +2,7 @@ package resourcecmd
 
 import (
 	"cmp"
+	"context"
 	"strings"
 	"time"
 
@@ -112,6 +113,13 @@ func (c *uniqueWaitCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
+	defer a.ExplainWait(func(ctx context.Context) string {
+		all, _ := server.Constraints(ctx, c.Name)
+		if len(all) != 1 || all[0].State != "building" {
+			return ""
+		}
+		return command.MissingHandlers(ctx, server, []string{all[0].Topic})
+	})()
 	for deadline := time.Now().Add(c.Timeout); ; {
 		s, err := c.status(a, server)
 		state := strings.TrimSuffix(s.State+": "+s.Reason, ": ")

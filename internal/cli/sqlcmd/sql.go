@@ -106,7 +106,10 @@ func (s *session) run(ctx context.Context, sql string) error {
 		return pointAtMistake(s.follow(ctx, q), sql)
 	}
 	out := newPrinter(s.App, s.flags.Output)
+	stop := s.explainStall(sql)
+	defer stop()
 	for batch, err := range s.server.QueryBatches(ctx, q) {
+		stop()
 		if err == nil {
 			err = out.add(batch)
 		}
@@ -124,7 +127,10 @@ func (s *session) run(ctx context.Context, sql string) error {
 // follow prints each result of a live query until ctx is done.
 func (s *session) follow(ctx context.Context, q client.Query) error {
 	first := true
+	stop := s.explainStall(q.SQL)
+	defer stop()
 	for result, err := range s.server.Watch(ctx, q) {
+		stop()
 		if ctx.Err() != nil {
 			break // Ctrl-C is the normal way to exit
 		}

@@ -143,6 +143,11 @@ func (c *viewsWaitCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
+	stop := a.ExplainWait(func(ctx context.Context) string {
+		views, _, _ := server.Views(ctx, c.Name)
+		return stallCause(views)
+	})
+	defer stop()
 	for deadline := time.Now().Add(c.Timeout); ; {
 		views, unreachable, err := server.Views(a.Ctx, c.Name)
 		if err != nil {
@@ -152,6 +157,7 @@ func (c *viewsWaitCmd) Run(a *command.App) error {
 		if i := slices.IndexFunc(views, func(v client.ViewStatus) bool { return v.State != "ready" }); i >= 0 {
 			pending = pendingText(views[i])
 		} else if len(views) > 0 {
+			stop()
 			noteWarnings(a, views)
 			noteUnreachable(a, unreachable)
 			return nil
