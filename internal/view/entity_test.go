@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 type (
@@ -48,17 +49,8 @@ func accounts(snapshotEvery int, version uint32, factor int64) *client.Entity[ac
 func (c *cluster) serve(kind client.Kind) (stop func()) { return c.serveThrough(c.db, kind) }
 
 func (c *cluster) serveThrough(db *client.Client, kind client.Kind) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	attached := make(chan struct{})
-	onAttach := sync.OnceFunc(func() { close(attached) })
-	var served sync.WaitGroup
-	served.Go(func() {
-		_ = db.Serve(ctx, client.Service{Name: "accounts", Kinds: []client.Kind{kind}, OnAttach: func(string) { onAttach() }})
-	})
-	stop = func() { cancel(); served.Wait() }
-	c.t.Cleanup(stop)
-	<-attached
-	return stop
+	c.t.Helper()
+	return testcluster.Serve(c.t, db, client.Service{Name: "accounts", Kinds: []client.Kind{kind}})
 }
 
 func (c *cluster) deposit(key string, n int64, note string) {

@@ -38,7 +38,7 @@ func TestRollbackWithCapturedIndexes(t *testing.T) {
 			old := serve(t, r.binary(t), data)
 			c := dial(t, old.grpc)
 			if i == 0 {
-				gesta(t, old.grpc, fmt.Sprintf(resources, postgres.URL), "apply", "-")
+				startSource(t, old.grpc, "shop", fmt.Sprintf(resources, postgres.URL))
 			} else {
 				gesta(t, old.grpc, "", "sources", "resume", "shop")
 			}

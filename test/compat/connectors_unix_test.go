@@ -104,6 +104,16 @@ func execSQL(t *testing.T, db *sql.DB, statements ...string) {
 	}
 }
 
+// startSource applies resources that include a source, and returns when its initial snapshot is complete. A row that
+// is inserted earlier can have two events.
+func startSource(t *testing.T, addr, name, resources string) {
+	t.Helper()
+	gesta(t, addr, resources, "apply", "-")
+	testkit.Eventually(t, "the initial snapshot of source "+name+" is complete", func() bool {
+		return strings.Contains(gesta(t, addr, "", "sources", "describe", name), "streaming")
+	})
+}
+
 func upgradeDatabase(t *testing.T, r release, shop, target database, placeholder string) {
 	db := shop.DB
 	execSQL(t, db, "create table items (id int primary key, n int)", "create table deliveries (id varchar(10))",
@@ -111,12 +121,8 @@ func upgradeDatabase(t *testing.T, r release, shop, target database, placeholder
 	data := t.TempDir()
 
 	old := serve(t, r.binary(t), data)
-	gesta(t, old.grpc, fmt.Sprintf(sqlResources, shop.url.Scheme, shop.url, placeholder), "apply", "-")
+	startSource(t, old.grpc, "items", fmt.Sprintf(sqlResources, shop.url.Scheme, shop.url, placeholder))
 	awaitEvents(t, old.grpc, "items", 2)
-	// A row that is inserted during the snapshot can have two events.
-	testkit.Eventually(t, "the snapshot is complete", func() bool {
-		return strings.Contains(gesta(t, old.grpc, "", "sources", "describe", "items"), "streaming")
-	})
 	execSQL(t, db, "insert into items values (3, 0)")
 	awaitEvents(t, old.grpc, "items", 3)
 	if r.hasActions() {

@@ -115,7 +115,7 @@ func mirrorEveryTopic(t *testing.T, addr, data, url string) {
 	must(t, err)
 	defer upstream.Close()
 	execSQL(t, upstream, "create table items (id int primary key)", "insert into items values (1), (2)")
-	gesta(t, addr, fmt.Sprintf(resources, url), "apply", "-")
+	startSource(t, addr, "shop", fmt.Sprintf(resources, url))
 	awaitEvents(t, addr, "items", 2)
 	awaitDelivery(t, addr, "copy")
 	expectRows(t, openSQLite(t, filepath.Dir(data)), "select id from items order by id", "1", "2")

@@ -36,7 +36,7 @@ func TestRollbackOfRecordingSource(t *testing.T) {
 
 		const shop = `{kind: source, name: shop, topic: "{table}", postgres: {url: %q, tables: [items]}}`
 		old := serve(t, binary, data)
-		gesta(t, old.grpc, fmt.Sprintf(shop, server.URL), "apply", "-")
+		startSource(t, old.grpc, "shop", fmt.Sprintf(shop, server.URL))
 		awaitEvents(t, old.grpc, "items", 1)
 		gesta(t, old.grpc, "", "sources", "pause", "shop", "--drain")
 		gesta(t, old.grpc, "", "sources", "resume", "shop")
