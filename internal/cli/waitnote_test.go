@@ -64,7 +64,7 @@ func TestWaitForHandlerIsExplained(t *testing.T) {
 		n.Start()
 		apply("{kind: view, name: alarms, topic: alarm, with_state: true, columns: {n: state.N}}")
 		apply("{kind: unique, name: totals, topic: alarm, value: string(state.N)}")
-		apply("{kind: subscription, name: ring, topic: alarm, to: {entity: {kind: bell, key: key, command: Ring}}}")
+		apply("{kind: subscription, name: ring, topic: alarm, with_state: true, to: {entity: {kind: bell, key: key, command: Ring}}}")
 
 		const transaction = `{"commands": [{"kind": "bell", "key": "b", "command": "Ring"}, {"kind": "alarm", "key": "a", "command": "Add"}]}`
 		for _, c := range []struct {
