@@ -66,7 +66,7 @@ func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) err
 		"ready", readinessText(s),
 		"problems", list.summary(),
 		"topics", display.Thousands(uint64(s.Topics)),
-		"disk free", display.BytesText(s.DiskFreeBytes)+", appends are rejected below "+display.BytesText(s.DiskFloorBytes),
+		"disk free", display.BytesText(s.DiskFreeBytes) + ", appends are rejected below " + display.BytesText(s.DiskFloorBytes),
 	}
 	if size := preallocatedBytes(s.Shards); size > 0 { // earlier releases do not report it
 		details = append(details, "preallocated", display.BytesText(size)+", reserved on disk for future events")
