@@ -101,13 +101,17 @@ func (h *Attached) Sent() { h.d.runOnLoop(func(c *Core) { c.Sent(h.a) }) }
 
 // Drain stops new tasks for the handler. A drain message follows the last task.
 func (h *Attached) Drain(reason string) {
-	drain := func() { h.d.runOnLoop(func(c *Core) { c.Drain(h.a, reason) }) }
+	h.d.runOnLoop(func(c *Core) { c.Drain(h.a, reason) })
+}
+
+// RequestDrain is Drain at the handler's own request, which a FoldChecker delays until the samples are current.
+func (h *Attached) RequestDrain(reason string) {
 	if checker := h.d.cfg.FoldChecker; checker != nil {
 		// A script may store an event and exit at once. The next edit of its fold probably concerns that very event.
-		checker.afterUpdate(drain)
+		checker.afterUpdate(func() { h.Drain(reason) })
 		return
 	}
-	drain()
+	h.Drain(reason)
 }
 
 // Detach removes the handler and reassigns its tasks in flight.

@@ -146,7 +146,7 @@ func (p *process) receiveLoop(a *entity.Attached) error {
 		a.Results(f.Results, int(f.Credit))
 		p.markAnswered(f.Results)
 		if f.Drain != nil {
-			a.Drain(*f.Drain)
+			a.RequestDrain(*f.Drain)
 		}
 		if f.Goodbye != nil {
 			return nil
