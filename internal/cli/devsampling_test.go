@@ -48,7 +48,7 @@ func TestDevKeepsTablesUnlessAskedToRefold(t *testing.T) {
 	}
 
 	run(entity.DefaultSampleLimits().RefoldedEvents + 1)
-	const kept = "gesta: counter: 2 sampled states are unchanged; tables kept\n"
+	const kept = "gesta: counter: 2 sampled states are unchanged; tables kept"
 	if output := run(0); !strings.Contains(output, kept) {
 		t.Errorf("got the output %q, want %q", output, kept)
 	}

@@ -71,7 +71,7 @@ func (n *Node) reportFold(kind string, verdict entity.FoldVerdict, states int) {
 	if verdict == entity.FoldNotSampled || len(dependents) == 0 {
 		return
 	}
-	message := fmt.Sprintf("%s: %d sampled states are unchanged; tables kept", kind, states)
+	message := fmt.Sprintf("%s: %d sampled states are unchanged; tables kept (if you edited fold, restart with --refold)", kind, states)
 	if verdict != entity.FoldUnchanged {
 		message = fmt.Sprintf("%s: %s; rebuilding %s", kind, rebuildReasons[verdict], strings.Join(dependents, ", "))
 	}

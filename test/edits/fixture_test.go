@@ -372,7 +372,7 @@ func (w *workspace) expectCurrent() {
 		if got, want := w.rows(w.app.Client, kind), w.foldedRows(kind, w.folds[kind]); !slices.Equal(got, want) {
 			w.t.Fatalf("the table of %s has the rows\n%q, want\n%q\nthe terminal shows:\n%s", kind, got, want, w.terminal())
 		}
-		for _, key := range w.keys(kind)[:min(2, len(w.events[kind]))] {
+		for _, key := range w.keys(kind) {
 			err := w.trySend(kind, change{Key: "impostor", Type: named, Amount: w.events[kind][key][0].Amount})
 			if client.CodeOf(err) != client.CodeRejected {
 				w.t.Fatalf("taking the name of %s/%s returned %v, want a rejection", kind, key, err)
