@@ -78,12 +78,16 @@ func (a *application) checkRoutes() {
 	if status, body := a.request("POST", "/tickets/t-2", sale); status != http.StatusConflict || !strings.Contains(body, "not_unique") {
 		a.t.Errorf("a second sale of the seat returned %d %s; want 409 not_unique", status, body)
 	}
-	status, body := a.request("POST", "/tickets/t-3", `{"customer":"ann","seat":"A3","cents":"free"}`)
-	if status != http.StatusBadRequest && status != http.StatusUnprocessableEntity {
-		a.t.Errorf("an invalid sale returned %d %s; want 400 or 422", status, body)
+	for _, invalid := range []string{`{"customer":"ann","seat":"A3","cents":"free"}`, `{"customer":`} {
+		status, body := a.request("POST", "/tickets/t-3", invalid)
+		isRefused := status == http.StatusBadRequest || status == http.StatusUnprocessableEntity
+		hasReason := strings.Contains(body, `"message":`) || strings.Contains(body, `"msg":`)
+		if !isRefused || !hasReason {
+			a.t.Errorf("the sale %s returned %d %s; want 400 or 422, with the reason in JSON", invalid, status, body)
+		}
 	}
 
-	_, body = a.request("GET", "/tickets", "")
+	_, body := a.request("GET", "/tickets", "")
 	var got []map[string]any
 	want := []map[string]any{{"key": "t-1", "seat": "A1", "cents": 1990.0, "status": "valid"}}
 	if err := json.Unmarshal([]byte(body), &got); err != nil || !reflect.DeepEqual(got, want) {

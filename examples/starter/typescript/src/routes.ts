@@ -19,15 +19,17 @@ export function routes(db: Client): Express {
     response.json(rows);
   });
 
-  app.use(gestaError);
+  app.use(describeError);
   return app;
 }
 
-const gestaError: ErrorRequestHandler = (error, _request, response, next) => {
+const describeError: ErrorRequestHandler = (error, _request, response, next) => {
   if (error instanceof GestaError && error.code === "rejected") {
     response.status(409).json({ code: error.rejectionCode, message: error.message });
   } else if (error instanceof GestaError && error.code === "invalid") {
     response.status(400).json({ code: error.code, message: error.message });
+  } else if (error instanceof SyntaxError && "body" in error) {
+    response.status(400).json({ code: "invalid", message: `the body is not JSON: ${error.message}` });
   } else {
     next(error);
   }

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.ResponseEntity;
+import org.springframework.http.converter.HttpMessageNotReadableException;
 import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -58,5 +59,10 @@ class TicketController {
             return ResponseEntity.badRequest().body(new Failure(error.code().toString(), error.getMessage()));
         }
         throw error;
+    }
+
+    @ExceptionHandler
+    ResponseEntity<Failure> describe(HttpMessageNotReadableException error) {
+        return ResponseEntity.badRequest().body(new Failure("invalid", error.getMessage()));
     }
 }
