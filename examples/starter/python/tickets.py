@@ -72,7 +72,7 @@ tickets = Entity(
     state_version=1,
     commands={"Sell": Sell, "Expire": Expire},
     events={"Sold": Sold, "Expired": Expired},
-    sends=["ticket"],  # the kinds that its timers and other actions address
+    sends=["ticket"],  # its timer sends a command to a ticket
     decide=decide,
     fold=fold,
 )

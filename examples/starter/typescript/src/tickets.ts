@@ -26,7 +26,7 @@ export const tickets = entity({
     Sold: z.object({ customer: z.string(), seat: z.string(), cents: z.int(), at: z.date() }),
     Expired: z.object({}),
   },
-  sends: ["ticket"], // the kinds that its timers and other actions address
+  sends: ["ticket"], // its timer sends a command to a ticket
 
   decide(ticket, command, { now }) {
     switch (command.type) {
