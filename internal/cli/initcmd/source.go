@@ -58,6 +58,9 @@ func parseGitURL(from string) (source, error) {
 		u.Path, revision = u.Path[:at], u.Path[at+1:]
 	}
 	u.Fragment = ""
+	if u.Scheme == "https" || u.Scheme == "http" {
+		u.User = nil // a token must not end up in the project's files
+	}
 	return source{gitURL: u.String(), revision: revision}, nil
 }
 
