@@ -2,6 +2,7 @@ package initcmd
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -15,6 +16,6 @@ func setUpGo(from source) (setup, error) {
 	commands = append(commands, "go mod tidy")
 	return setup{
 		replacements: []string{"{{gesta}}", strconv.Quote(filepath.ToSlash(clone)), "{{install}}", strings.Join(commands, "\n")},
-		commands:     append(commands, "go test ./...", "gesta dev -- go run ."),
+		commands:     slices.Concat(pathCommands(), commands, []string{"go test ./...", "gesta dev -- go run ."}),
 	}, nil
 }

@@ -2,6 +2,8 @@ package initcmd
 
 import (
 	"cmp"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -84,6 +86,22 @@ func (c *InitCmd) Run(a *command.App) error {
 func askForSource(err error) error {
 	return command.WithHint(err, "set --from to a clone of Gesta or to its git URL; for Python and TypeScript,",
 		`a directory of packages works too, such as dist/local after "make packages"`)
+}
+
+// pathCommands returns the command that puts this binary in PATH, unless a gesta is there. It is for the projects that
+// do not install the server themselves.
+func pathCommands() []string {
+	if _, err := exec.LookPath("gesta"); err == nil {
+		return nil
+	}
+	binary, err := os.Executable()
+	if err != nil {
+		return nil // the project's README states the requirement
+	}
+	if runtime.GOOS == "windows" {
+		return []string{`set "PATH=` + filepath.Dir(binary) + `;%PATH%"`}
+	}
+	return []string{"export PATH=" + shellWord(filepath.Dir(binary)) + `:"$PATH"`}
 }
 
 // shellWord quotes an argument of a suggested command, if necessary. cmd.exe does not understand single quotes.

@@ -168,3 +168,20 @@ func TestTemplates(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsPutGestaInPath(t *testing.T) {
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", t.TempDir())
+	for _, language := range []string{"java", "go"} {
+		project, err := languages[language](source{clone: t.TempDir()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if first := project.commands[0]; !strings.Contains(first, "PATH=") || !strings.Contains(first, filepath.Dir(binary)) {
+			t.Errorf("%s: the first command is %q, want one that adds the directory of %s to PATH", language, first, binary)
+		}
+	}
+}

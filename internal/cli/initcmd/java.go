@@ -2,6 +2,7 @@ package initcmd
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -16,6 +17,6 @@ func setUpJava(from source) (setup, error) {
 	commands = append(commands, "mvn -f "+shellWord(filepath.Join(clone, "sdk", "java"))+" install -Drevision=local-SNAPSHOT")
 	return setup{
 		replacements: []string{"{{install}}", strings.Join(commands, "\n")},
-		commands:     append(commands, "mvn test", "gesta dev -- mvn spring-boot:run"),
+		commands:     slices.Concat(pathCommands(), commands, []string{"mvn test", "gesta dev -- mvn spring-boot:run"}),
 	}, nil
 }
