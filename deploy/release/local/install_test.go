@@ -55,6 +55,26 @@ func TestGitURL(t *testing.T) {
 	})
 }
 
+// TestProjectsFromSource follows the README of the projects whose installation compiles the server. The tests in
+// test/starter cover built packages.
+func TestProjectsFromSource(t *testing.T) {
+	run(t, root, "make", "build")
+	for name, source := range map[string]string{"clone": root, "git": "file://" + root} {
+		for language, commands := range map[string]string{
+			"python":     "python3 -m venv .venv && .venv/bin/pip install --no-compile -r requirements.txt && .venv/bin/pytest",
+			"typescript": "npm install --no-audit --no-fund --prefer-offline && npm test && npm run lint",
+		} {
+			t.Run(name+"/"+language, func(t *testing.T) {
+				dir := t.TempDir()
+				run(t, dir, root+"/bin/gesta", "init", language, "--from", source)
+				if out := run(t, dir, "sh", "-c", commands); strings.Contains(out, "allowScripts") {
+					t.Errorf("npm asks for the approval of a script:\n%s", out)
+				}
+			})
+		}
+	}
+}
+
 // pipInstall installs into a new environment, tests it without activating it, and returns the path of gesta.
 func pipInstall(t *testing.T, requirements ...string) string {
 	t.Helper()

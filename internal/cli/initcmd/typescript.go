@@ -12,24 +12,32 @@ import (
 const (
 	sdkDependency = `"gestadb": "{{gesta}}"`
 	devSection    = `  "devDependencies": {` + "\n"
+	scriptSection = `  "allowScripts": {` + "\n"
 )
 
 // setUpTypeScript makes the project depend on the server as well as the SDK, so that its scripts find gesta.
 func setUpTypeScript(from source) (setup, error) {
 	project := setup{commands: []string{"npm install", "npm test", "npm run dev"}}
-	// In a clone and at a git URL, the package at the repository's root provides both.
 	switch {
 	case from.packages != "":
 		var err error
 		project.replacements, err = npmPackageFiles(from)
 		return project, err
 	case from.clone != "":
-		project.replacements = []string{sdkDependency, dependency("gestadb", fileSpec(from.clone))}
+		project.replacements = npmRepository(fileSpec(from.clone))
 	default:
-		repository := strings.TrimSuffix("git+"+from.gitURL+"#"+from.revision, "#")
-		project.replacements = []string{sdkDependency, dependency("gestadb", repository)}
+		project.replacements = npmRepository(strings.TrimSuffix("git+"+from.gitURL+"#"+from.revision, "#"))
 	}
 	return project, nil
+}
+
+// npmRepository returns the replacements that install the package at the repository's root, which provides both the SDK
+// and the server. Its prepare script builds them, so the project allows it.
+func npmRepository(spec string) []string {
+	return []string{
+		sdkDependency, dependency("gestadb", spec),
+		scriptSection, scriptSection + "    " + jsonString(spec) + ": true,\n",
+	}
 }
 
 // npmPackageFiles returns the replacements that install the SDK, the launcher and the binaries from their files.
@@ -70,7 +78,9 @@ var npmBinaryFile = regexp.MustCompile(`^gestadb-server-([a-z]\w+-\w+)-\d.*\.tgz
 func fileSpec(path string) string { return "file:" + filepath.ToSlash(path) }
 
 // dependency returns a member of a package.json's dependencies.
-func dependency(name, spec string) string {
-	quoted, _ := json.Marshal(spec) // a string cannot fail
-	return `"` + name + `": ` + string(quoted)
+func dependency(name, spec string) string { return jsonString(name) + ": " + jsonString(spec) }
+
+func jsonString(s string) string {
+	quoted, _ := json.Marshal(s) // a string cannot fail
+	return string(quoted)
 }
