@@ -152,7 +152,7 @@ func (p process) signal(sig os.Signal) {
 	}
 }
 
-// expectExit checks the exit code, that no descendant is left, and that the output has the texts in this order.
+// expectExit checks the exit code, that no descendant is left, and that the output has the strings in this order.
 func (p process) expectExit(code int, texts ...string) {
 	p.t.Helper()
 	if !testkit.Poll(p.hasEnded) {

@@ -49,7 +49,7 @@ func (t *terminal) prepare(attr *syscall.SysProcAttr) {
 func (t *terminal) handleStop(job int, cause syscall.Signal) {
 	wantsTerminal := cause == syscall.SIGTTIN || cause == syscall.SIGTTOU
 	if !wantsTerminal && t.foreground() != job {
-		return // whoever sent the signal, such as a profiler, also continues the program
+		return // the sender of the signal, such as a profiler, also continues the program
 	}
 	if t.foreground() != t.ownGroup {
 		suspend() // the user pressed Ctrl-Z, or the program needs the terminal while we are in the background
