@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/resource"
 	decltypes "github.com/gesta-db/gesta/internal/schema/declared"
+	"github.com/gesta-db/gesta/internal/schema/evolution"
 )
 
 // Runtime describes the attached handlers, and checks new ones without attaching them. The gateway implements it.
@@ -58,7 +59,7 @@ type BuildOptions struct {
 	// Refold is entity.Config.Refold.
 	Refold bool
 	// OnMisread is called if Refold has admitted a build that may not decode the stored events of a type as before.
-	OnMisread func(ctx context.Context, kind, eventType, change string)
+	OnMisread func(context.Context, evolution.Misread)
 }
 
 // Builds implements the Builds service. Both calls make a buildPlan, and only StartBuild stores it.
@@ -119,7 +120,7 @@ func (b *Builds) start(
 		return err
 	}
 	for _, m := range p.misread {
-		b.OnMisread(ctx, m.Kind, m.Event, m.Change)
+		b.OnMisread(ctx, m)
 	}
 	if err := p.rebuildRolledBackViews(ctx); err != nil { // before the hold, which marks them as used
 		return err

@@ -92,6 +92,7 @@ type Node struct {
 	views   ViewService      // nil if the node maintains no views
 	viewUse *viewuse.Tracker // set before requests are served
 
+	cache    *localcache.Cache
 	folds    *entity.FoldChecker  // nil without WithSampling
 	terminal func(message string) // nil without WithTerminal
 
@@ -271,8 +272,8 @@ func (n *Node) openGateway(o *options) {
 	n.timerControl = &timers.Controller{Meta: group, Router: n.engine.router, Others: n.engine.callOthers, TestClock: n.config.Timers.TestClock, Clock: o.clock}
 	n.timerControl.ServePeers(&n.engine.mux)
 	n.policies = retention.NewPolicies(group)
-	cache := &localcache.Cache{FS: o.fs, Dir: n.dataDir.Path(localcache.DirName), Logger: n.log}
-	n.folds = n.newFoldChecker(o, cache)
+	n.cache = &localcache.Cache{FS: o.fs, Dir: n.dataDir.Path(localcache.DirName), Logger: n.log}
+	n.folds = n.newFoldChecker(o)
 	n.gateway = gateway.New(gateway.Options{
 		EnableHistoryImport: requireImportFeature(group),
 		Converter:           n.engine.schemas,
@@ -291,7 +292,7 @@ func (n *Node) openGateway(o *options) {
 			Shards:     entityShards{n.engine, i.Replica, i.Node},
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
-			Cache:      cache,
+			Cache:      n.cache,
 			Others:     n.engine.callOthers,
 			Refold:     n.config.Refold,
 			CheckPast:  n.engine.coverage.CheckState,

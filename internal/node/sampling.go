@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
@@ -26,12 +25,12 @@ func WithTerminal(notify func(message string)) Option {
 }
 
 // newFoldChecker returns nil unless the node samples states.
-func (n *Node) newFoldChecker(o *options, cache *localcache.Cache) *entity.FoldChecker {
+func (n *Node) newFoldChecker(o *options) *entity.FoldChecker {
 	if o.sampling == nil || !n.config.Refold {
 		return nil
 	}
 	return entity.NewFoldChecker(entity.FoldCheckOptions{
-		Limits: *o.sampling, Read: n.engine.router.Read, Topic: n.engine.topicStatus, Cache: cache, Report: n.reportFold,
+		Limits: *o.sampling, Read: n.engine.router.Read, Topic: n.engine.topicStatus, Cache: n.cache, Report: n.reportFold,
 	})
 }
 

@@ -48,6 +48,8 @@ type Misread struct {
 	Kind, Event string
 	// Change is a clause such as "Sold version 0 removes the field price".
 	Change string
+	// OldDigest identifies the type that was recorded last, and NewDigest that of the build.
+	OldDigest, NewDigest string
 }
 
 // Admit checks a build against the stored record of its kind, which may be nil, and against the running builds.
@@ -94,7 +96,11 @@ func (r *Record) addRunning(running []declared.Build) {
 func (r *Record) misread(k *declared.Kind) (all []Misread) {
 	for _, s := range slotsOf(k) {
 		if lost := r.narrowing(s, k); lost != nil {
-			all = append(all, Misread{k.Name, s.Event, s.String() + " " + Summarize(lost, declared.Difference.Change)})
+			last := r.history[s][len(r.history[s])-1]
+			all = append(all, Misread{
+				Kind: k.Name, Event: s.Event, Change: s.String() + " " + Summarize(lost, declared.Difference.Change),
+				OldDigest: digestOf(last.Type), NewDigest: digestOf(s.typeIn(k)),
+			})
 		}
 	}
 	return all
