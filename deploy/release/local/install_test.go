@@ -48,7 +48,7 @@ func TestGitURL(t *testing.T) {
 	commit := strings.TrimSpace(run(t, root, "git", "rev-parse", "HEAD"))
 	t.Run("pip", func(t *testing.T) {
 		gesta := pipInstall(t, url+"#subdirectory=sdk/python", url+"#subdirectory=deploy/pypi")
-		checkSource(t, gesta, "python", "requirements.txt", url+"@"+commit+"#")
+		checkSource(t, gesta, "python", "requirements.txt", "git+file://localhost"+root+"@"+commit+"#")
 	})
 	t.Run("npm", func(t *testing.T) {
 		checkSource(t, npmInstall(t, url), "typescript", "package.json", url+"#"+commit)

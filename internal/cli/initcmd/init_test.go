@@ -55,7 +55,7 @@ func TestGitURLs(t *testing.T) {
 		{"git+ssh://git@example.com/gesta@fix/a", "git+ssh://git@example.com/gesta@fix/a", "git+ssh://git@example.com/gesta#fix/a"},
 		{"git@example.com:team/gesta.git#v1", "git+ssh://git@example.com/team/gesta.git@v1", "git+ssh://git@example.com/team/gesta.git#v1"},
 		{"https://ann:token@example.com/gesta", "git+https://example.com/gesta", "git+https://example.com/gesta"},
-		{"file:///my gesta", "git+file:///my%20gesta", "git+file:///my%20gesta"},
+		{"file:///my gesta", "git+file://localhost/my%20gesta", "git+file:///my%20gesta"},
 	} {
 		want := "\ngestadb @ " + c.pip + "#subdirectory=sdk/python\ngestadb-server @ " + c.pip + "#subdirectory=deploy/pypi\n"
 		if got := generatedFile(t, "python", c.from, "requirements.txt"); !strings.Contains(got, want) {

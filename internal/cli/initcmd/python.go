@@ -49,7 +49,8 @@ func pythonURLs(from source) (sdk, server string, err error) {
 	case from.clone != "":
 		return fileURL(from.clone) + "/sdk/python", fileURL(from.clone) + "/deploy/pypi", nil
 	}
-	repository := "git+" + from.gitURL
+	// pip 23, which Debian 12 has, rejects a named requirement whose URL has no host, such as git+file:///src/gesta.
+	repository := "git+" + strings.Replace(from.gitURL, "file:///", "file://localhost/", 1)
 	if from.revision != "" {
 		repository += "@" + from.revision
 	}
