@@ -21,7 +21,7 @@ import (
 var (
 	mutate = flag.Bool("mutate", false, "apply the mutations and run the simulations")
 	only   = flag.String("only", "", "a regular expression: the rules whose mutations are applied")
-	budget = flag.Duration("budget", 90*time.Second, "how long the simulations run for each mutation")
+	seeds  = flag.Int("seeds", 3000, "how many seeds the simulations run before a mutation counts as undetected")
 )
 
 const root = "../../.."
@@ -167,17 +167,17 @@ func (m *Mutation) runOwnTest(overlay string) (string, error) {
 	return "by go test " + m.Test + ": " + firstLine(out, "--- FAIL") + firstLine(out, "panic:"), nil
 }
 
-// runSimulations runs each scenario in batches of a hundred seeds.
+// runSimulations runs each scenario in batches of a hundred seeds. The limit is a number of seeds and not a time, so that
+// the result is the same on a busy machine.
 func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	binary, err := buildTest(dir, overlay, "./test/sim")
 	if err != nil {
 		return "", err
 	}
-	began := time.Now()
-	for first := 1; time.Since(began) < *budget; first += 100 {
-		out, err := runIn(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Reads|Seeds|Members|Removals|Schemas|Conditions|Claims|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
+	for first := 1; first <= *seeds; first += 100 {
+		out, err := runIn(dir, 10*time.Minute, binary, "-test.failfast", "-test.run=^Test(Reads|Seeds|Members|Removals|Schemas|Conditions|Claims|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
 		if errors.Is(err, context.DeadlineExceeded) {
-			break
+			return "", fmt.Errorf("the seeds from %d did not finish: %w", first, err)
 		}
 		if err != nil {
 			return firstLine(out, "--- FAIL") + " " + cmp.Or(firstLine(out, "seed "), firstLine(out, "panic:")), nil
