@@ -13,7 +13,7 @@ func TestStatusIncludesPreallocatedSpace(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		addr := testServer(t)
 		// The node has two files for segments of 16 MiB, each with a reserve of a sixteenth.
-		table := regexp.MustCompile(`(?s)\npreallocated +34\.0 MiB.* on disk\n.* 34\.\d MiB\n$`)
+		table := regexp.MustCompile(`(?s)\nreserved +34\.0 MiB, preallocated.* on disk\n.* 34\.\d MiB\n$`)
 		var out string
 		if !testkit.Poll(func() bool {
 			out = mustRun(t, false, nil, "status", "--addr", addr).out

@@ -69,7 +69,7 @@ func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) err
 		"disk free", display.BytesText(s.DiskFreeBytes) + ", appends are rejected below " + display.BytesText(s.DiskFloorBytes),
 	}
 	if size := preallocatedBytes(s.Shards); size > 0 { // earlier releases do not report it
-		details = append(details, "preallocated", display.BytesText(size)+", reserved on disk for future events")
+		details = append(details, "reserved", display.BytesText(size)+", preallocated on disk for future events")
 	}
 	if err := a.PrintDetails(c.OutputFlag, details...); err != nil {
 		return err
