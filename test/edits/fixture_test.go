@@ -261,6 +261,7 @@ func (w *workspace) abortStart(kind string, condition func(entity.Deployment) bo
 	var starting sync.WaitGroup
 	starting.Go(func() {
 		if db, err := client.Start(ctx, options, service, resources()...); err == nil {
+			<-ctx.Done() // if the tables are kept, the start can end before the condition is seen
 			_ = db.Close()
 		}
 	})
