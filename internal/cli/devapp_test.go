@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -193,6 +194,9 @@ while :; do sleep 1; done
 `
 
 func TestDevForwardsSignals(t *testing.T) {
+	if signal.Ignored(syscall.SIGHUP) { // as under nohup; a child would inherit that, but it does not inherit a handler
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(sig.String(), func(t *testing.T) {
 			p := newProject(t)
