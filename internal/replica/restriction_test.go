@@ -84,6 +84,20 @@ func TestRestrictionQueriesOutgoingVoters(t *testing.T) {
 	}
 }
 
+// TestRestrictionIgnoresEarlierLeader checks that a voter that may have lost entries follows only a leader of a later
+// term. An earlier one may count those entries as stored on it.
+func TestRestrictionIgnoresEarlierLeader(t *testing.T) {
+	d := newRestriction(1, HardState{Term: 3, MaxLostIndex: 10, MaxLostTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+	for _, kind := range []pb.MessageType{pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap, pb.MsgTimeoutNow} {
+		for term, want := range map[uint64]bool{3: false, 4: true} {
+			m := &pb.Message{Type: kind.Enum(), From: new(uint64(2)), Term: new(term)}
+			if got := d.mayAccept(m, logEnd{3, 5}); got != want {
+				t.Errorf("%v of term %d is accepted: %t, want %t", kind, term, got, want)
+			}
+		}
+	}
+}
+
 // TestTransferTargetRotates checks that transfer requests name each voter in turn, because the first may have been
 // removed.
 func TestTransferTargetRotates(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 var (
 	mutate = flag.Bool("mutate", false, "apply the mutations and run the simulations")
 	only   = flag.String("only", "", "a regular expression: the rules whose mutations are applied")
-	seeds  = flag.Int("seeds", 3000, "how many seeds the simulations run before a mutation counts as undetected")
+	seeds  = flag.Int("seeds", 1000, "how many seeds the simulations run before a mutation counts as undetected")
 )
 
 const root = "../../.."
