@@ -4,7 +4,6 @@ import importlib.metadata
 import sys
 
 import pytest
-
 from gestadb.testing import server
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the fake servers are shell scripts")
