@@ -6,17 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-)
-
-// The types of row events.
-const (
-	typeRead      = "RowRead"
-	typeInserted  = "RowInserted"
-	typeUpdated   = "RowUpdated"
-	typeDeleted   = "RowDeleted"
-	typeTruncated = resource.TypeTruncated
 )
 
 // batch holds the row events of one target transaction, by table.
@@ -96,7 +86,7 @@ func (l *lane[C]) plan(ctx context.Context, events []subscription.Event) (*batch
 // definitionOf returns the definition of the table whose rows an event changes, or nil if it changes none.
 func definitionOf(e *subscription.Event) (*tabledef.Table, error) {
 	switch string(e.View.Type) {
-	case typeRead, typeInserted, typeUpdated, typeDeleted, typeTruncated:
+	case tabledef.RowRead, tabledef.RowInserted, tabledef.RowUpdated, tabledef.RowDeleted, tabledef.TableTruncated:
 		if e.Table == nil {
 			return nil, rejectedFailure("", "", "event %d of topic %s has no table definition, because an older release or "+
 				"another producer wrote it; restart the subscription from the end, then run `gesta sources resync`",

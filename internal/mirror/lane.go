@@ -214,7 +214,7 @@ func (r *record) replacedBy(def *tabledef.Table, e *subscription.Event) bool {
 		return false
 	}
 	// After a table has moved to another topic, the source may still clean up the former one.
-	cleanup := def.Dropped || string(e.View.Type) == typeDeleted || e.Removes()
+	cleanup := def.Dropped || string(e.View.Type) == tabledef.RowDeleted || e.Removes()
 	return def.StreamKey() == r.Definition.StreamKey() || !cleanup
 }
 

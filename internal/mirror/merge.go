@@ -74,7 +74,7 @@ func (m *merger) run() error {
 		}
 		var err error
 		switch {
-		case e.is(typeTruncated):
+		case e.is(tabledef.TableTruncated):
 		case m.keys > 0:
 			err = m.mergeKeyed(i)
 		case m.clear || m.replayFromStart || e.Late || m.Applied.before(positionOf(e.Event)):
@@ -97,11 +97,11 @@ func (m *merger) run() error {
 // a key, that is the start of its commit, because a commit does not preserve the order between rows.
 func (m *merger) start() int {
 	for i, e := range slices.Backward(m.events) {
-		if m.keys == 0 && (e.is(typeTruncated) || e.Removes()) { // all rows are one stream
+		if m.keys == 0 && (e.is(tabledef.TableTruncated) || e.Removes()) { // all rows are one stream
 			m.clear = true
 			return i + 1
 		}
-		if e.is(typeTruncated) {
+		if e.is(tabledef.TableTruncated) {
 			for m.clear = true; i > 0 && m.events[i-1].Commit == e.Commit; {
 				i--
 			}
@@ -152,7 +152,7 @@ func (m *merger) index() map[string]*change {
 func (m *merger) mergeKeyed(i int) error {
 	e, row := m.events[i], m.newRow()
 	key := row[:m.keys]
-	if e.is(typeDeleted) || e.Removes() {
+	if e.is(tabledef.RowDeleted) || e.Removes() {
 		ok, err := m.deletedKey(e, row)
 		if ok {
 			c, seen := m.changeOf(key)
@@ -177,8 +177,8 @@ func (m *merger) mergeKeyed(i int) error {
 	} else if seen {
 		c.origin, c.moved = nil, false
 	}
-	c.values, c.exists, m.updates = row, true, m.updates || e.is(typeUpdated)
-	if e.is(typeInserted) && slices.ContainsFunc(row, isUnchanged) {
+	c.values, c.exists, m.updates = row, true, m.updates || e.is(tabledef.RowUpdated)
+	if e.is(tabledef.RowInserted) && slices.ContainsFunc(row, isUnchanged) {
 		return m.moveValues(i, c)
 	}
 	return nil
@@ -221,9 +221,9 @@ func (m *merger) moveValues(i int, c *change) error {
 	commit, others := m.events[i].Commit, 0
 	for _, step := range []int{-1, 1} {
 		for j := i + step; j >= 0 && j < len(m.events) && m.events[j].Commit == commit && others < 2; j += step {
-			if e := m.events[j]; e.is(typeDeleted) {
+			if e := m.events[j]; e.is(tabledef.RowDeleted) {
 				deletion, others = e, others+1
-			} else if e.is(typeInserted) {
+			} else if e.is(tabledef.RowInserted) {
 				others++
 			}
 		}
@@ -252,13 +252,13 @@ func (m *merger) mergeKeyless(e rowEvent) error {
 	if err != nil {
 		return err
 	}
-	if e.is(typeUpdated) || e.is(typeDeleted) {
+	if e.is(tabledef.RowUpdated) || e.is(tabledef.RowDeleted) {
 		if before, err = m.oldRow(e, p); before == nil {
 			return err
 		}
 		origin = m.remove(before)
 	}
-	if e.is(typeDeleted) {
+	if e.is(tabledef.RowDeleted) {
 		return nil
 	}
 	if !p.hasAfter {
@@ -271,7 +271,7 @@ func (m *merger) mergeKeyless(e rowEvent) error {
 
 // oldRow returns the row that an event changes. It returns nil for a deletion by a key that the table no longer has.
 func (m *merger) oldRow(e rowEvent, p payload) (tabledef.Row, error) {
-	if _, keyed := (&scanner{data: p.key}).member(true); keyed && e.is(typeDeleted) {
+	if _, keyed := (&scanner{data: p.key}).member(true); keyed && e.is(tabledef.RowDeleted) {
 		return nil, nil
 	}
 	if p.before == nil {

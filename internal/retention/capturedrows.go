@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // capturedRow holds the parts of a CDC row event that show which values it has.
@@ -30,7 +31,7 @@ func partialRow(e *eventwire.View) *capturedRow {
 // lacksRowKey reports whether a CDC event is about a row that no key identifies. All such rows of a table are one stream.
 func lacksRowKey(e *eventwire.View) bool {
 	_, _, data := eventwire.ViewPayload(e.Event)
-	if string(e.Type) == "gesta.refused" {
+	if string(e.Type) == tabledef.ChangeRefused {
 		return bytes.HasPrefix(data, []byte(`{"table":`)) && !bytes.Contains(data, []byte(`"key":{"`))
 	}
 	return bytes.HasPrefix(e.Type, []byte("Row")) && bytes.HasPrefix(data, []byte(`{"key":{},`))
@@ -42,7 +43,7 @@ func lacksRowKey(e *eventwire.View) bool {
 func neededInSegment(first uint64) func(*eventwire.View) func(*eventwire.View) bool {
 	var truncated string // the key of the last truncation that was scanned
 	return func(e *eventwire.View) func(*eventwire.View) bool {
-		if string(e.Type) == "TableTruncated" {
+		if string(e.Type) == tabledef.TableTruncated {
 			truncated = string(e.Key)
 		} else if lacksRowKey(e) && (e.Offset >= first || string(e.Key) == truncated) {
 			return func(*eventwire.View) bool { return true }

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -45,7 +46,7 @@ type keySearch struct {
 // cannot rule it out, because an application can continue the stream. s may be nil.
 func (w *Worker) mayBeCapturedRow(ctx context.Context, newest *eventwire.Recorded, s *keySearch) bool {
 	return strings.HasPrefix(newest.Type, "Row") ||
-		slices.Contains([]string{"gesta.refused", resource.TypeUpsert, resource.TypeDelete}, newest.Type) ||
+		slices.Contains([]string{tabledef.ChangeRefused, resource.TypeUpsert, resource.TypeDelete}, newest.Type) ||
 		w.mayBeCaptured(ctx, newest.Topic, s)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // A key update that a source has missed has no link. The next snapshot shows it as a new and a deleted row or, if both
@@ -51,6 +52,6 @@ func mayHaveMissedChanges(key string, oldest *logscan.Event, resyncs []tableResy
 		return true
 	}
 	// A stream also begins with an update if all of the row's earlier events have expired.
-	startsRow := oldest.Revision == 1 || oldest.Begins && string(oldest.Type) == "RowInserted"
+	startsRow := oldest.Revision == 1 || oldest.Begins && string(oldest.Type) == tabledef.RowInserted
 	return !startsRow
 }

@@ -16,12 +16,10 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
-// TypeRefused is the type of the placeholder event that replaces an event that could not be written.
-const TypeRefused = "gesta.refused"
-
-// refusal is the payload of a TypeRefused event.
+// refusal is the payload of a tabledef.ChangeRefused event.
 type refusal struct {
 	Topic  string `json:"topic"`
 	Key    string `json:"key"`
@@ -214,7 +212,7 @@ func (b *commitBuilder) event(e *Event, renamed bool) event.Event {
 	return built
 }
 
-// replaceInvalid returns the events of w, with a TypeRefused placeholder in place of each event that cannot be written,
+// replaceInvalid returns the events of w, with a placeholder in place of each event that cannot be written,
 // even with a smaller payload.
 func (b *commitBuilder) replaceInvalid(w *Write) []Event {
 	all := make([]Event, len(w.Events))
@@ -243,7 +241,7 @@ func (b *commitBuilder) replaceInvalid(w *Write) []Event {
 // maxRefusedText limits the length of each field that a placeholder copies from the refused event.
 const maxRefusedText = 200
 
-// placeholder returns the TypeRefused event that replaces e and records why it could not be written.
+// placeholder returns the tabledef.ChangeRefused event that replaces e and records why it could not be written.
 func (b *commitBuilder) placeholder(e *Event, reason error) Event {
 	r := refusal{
 		Topic: truncate(e.Topic, maxRefusedText), Key: truncate(e.Key, maxRefusedText), Type: truncate(e.Type, maxRefusedText), ID: truncate(e.ID, maxRefusedText), Bytes: len(e.Data),
@@ -253,7 +251,7 @@ func (b *commitBuilder) placeholder(e *Event, reason error) Event {
 		r.Reason = fmt.Sprintf("the data has %d bytes, exceeding the server setting limits.event_bytes of %d", len(e.Data), b.limits.EventBytes)
 	}
 	data, _ := json.Marshal(r)
-	placeholder := Event{Topic: e.Topic, Key: e.Key, Type: TypeRefused, Data: data, Time: e.Time}
+	placeholder := Event{Topic: e.Topic, Key: e.Key, Type: tabledef.ChangeRefused, Data: data, Time: e.Time}
 	if b.verbatim && len(e.ID) <= b.limits.IDBytes && utf8.ValidString(e.ID) {
 		placeholder.ID, placeholder.Source = e.ID, e.Source // the appender is waiting for this ID
 	}

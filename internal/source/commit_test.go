@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // Every invalid event must have a valid placeholder, or the source would stall forever.
@@ -28,7 +29,7 @@ func TestRefusedEventPlaceholder(t *testing.T) {
 		if _, err := b.build(&Write{Patch: []byte("{}"), Events: []Event{e}}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if all := b.replaceInvalid(&Write{Events: []Event{e}}); all[0].Type != TypeRefused || !strings.Contains(string(all[0].Data), name) {
+		if all := b.replaceInvalid(&Write{Events: []Event{e}}); all[0].Type != tabledef.ChangeRefused || !strings.Contains(string(all[0].Data), name) {
 			t.Errorf("%s: %s %s", name, all[0].Type, all[0].Data)
 		}
 	}

@@ -17,7 +17,7 @@
 //   - A snapshot is a read of the existing upstream rows. A [GapError] means that the upstream system cannot resume
 //     from the checkpoint, and a resync repairs it with a new snapshot.
 //   - To drain a source is to wait until all changes made upstream so far are committed.
-//   - A placeholder is the [TypeRefused] event that replaces an invalid one.
+//   - A placeholder is the [tabledef.ChangeRefused] event that replaces an invalid one.
 //   - A Kafka-backed topic has an implicit source that reads its appends back from Kafka. An [Observer] completes those
 //     appends. A note holds the command ID, reply and snapshot of an entity's event until the event is read back.
 //   - The results named parts count the workers of a source that a call has reached. A source has one worker per shard.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 func TestOversizedEventIsShrunkBeforeItIsRefused(t *testing.T) {
@@ -22,7 +23,7 @@ func TestOversizedEventIsShrunkBeforeItIsRefused(t *testing.T) {
 			t.Errorf("event %d has type %s and %d bytes, want a payload of %d bytes", i, e.Type, len(e.Bytes), want)
 		}
 	}
-	if e := c.Streams[3].Events[0]; string(e.Type) != TypeRefused {
+	if e := c.Streams[3].Events[0]; string(e.Type) != tabledef.ChangeRefused {
 		t.Errorf("the huge event has type %s", e.Type)
 	}
 }

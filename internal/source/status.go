@@ -12,6 +12,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // The states of a source.
@@ -180,7 +181,7 @@ func (r *sourceRunner) sample() sample {
 	}
 	if s.Refused > 0 && r.def.isDatabase() {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%d changes could not be stored, so copies of the data may lack them; "+
-			"the events of type %s give the reasons", s.Refused, TypeRefused))
+			"the events of type %s give the reasons", s.Refused, tabledef.ChangeRefused))
 	}
 	s.Source, s.Shard = r.def.name, r.shard
 	return s

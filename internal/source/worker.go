@@ -317,7 +317,7 @@ func (w *worker) recordStats(done *Write) {
 	refused := uint64(0)
 	for _, s := range done.Built.(*event.Commit).Streams[1:] {
 		for i := range s.Events {
-			if string(s.Events[i].Type) == TypeRefused {
+			if string(s.Events[i].Type) == tabledef.ChangeRefused {
 				refused++
 			}
 		}

@@ -58,14 +58,6 @@ type Event struct {
 	Initial    bool      // the event is a definition that a mirror receives before the events after its checkpoint
 }
 
-// The types of the events that describe one row of a captured table.
-const (
-	TypeRowRead     = "RowRead"
-	TypeRowInserted = "RowInserted"
-	TypeRowUpdated  = "RowUpdated"
-	TypeRowDeleted  = "RowDeleted"
-)
-
 // StateData returns the state for use in expressions. It is nil only if State is nil, as after a deletion.
 func (e *Event) StateData() []byte {
 	switch {

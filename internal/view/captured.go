@@ -43,7 +43,7 @@ func needsCapturedRow(r *record) bool {
 	if hasAfter(r.Type) {
 		return bytes.Contains(r.encoded, []byte(`"unchanged"`))
 	}
-	return string(r.Type) != typeDeleted
+	return string(r.Type) != tabledef.RowDeleted
 }
 
 // capturedRow is a completed row event.
@@ -56,10 +56,10 @@ type capturedRow struct {
 
 // applyCaptured sets c to the effect of an event on a captured view. It reports false if there is none.
 func (m *mapper) applyCaptured(c *change, r *record) bool {
-	if m.source == nil || string(r.Type) == resource.TypeTruncated { // the source deletes each row
+	if m.source == nil || string(r.Type) == tabledef.TableTruncated { // the source deletes each row
 		return false
 	}
-	if string(r.Type) == typeDeleted {
+	if string(r.Type) == tabledef.RowDeleted {
 		m.deleteRow(c)
 		return true
 	}
@@ -67,7 +67,7 @@ func (m *mapper) applyCaptured(c *change, r *record) bool {
 	exists := m.readRow(c.key)
 	data := maps.Collect(m.scope.Payload().Members())
 	switch {
-	case string(r.Type) == resource.TypeRefused:
+	case string(r.Type) == tabledef.ChangeRefused:
 		m.keepRow(c, withProblem(nil, missedChange, errRefused(data)))
 	case !hasAfter(r.Type):
 		m.keepRow(c, withProblem(nil, missedChange, errNoRow(r)))

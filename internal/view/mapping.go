@@ -293,11 +293,11 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 		ok = m.applyCaptured(&c, r)
 		return c, ok
 	}
-	if string(r.Type) == resource.TypeRefused {
+	if string(r.Type) == tabledef.ChangeRefused {
 		ok = m.applyRefusal(&c, r)
 		return c, ok
 	}
-	if resource.IsRowless(string(r.Type)) || len(m.types) > 0 && !m.schemas.HasType(&r.View, m.types) {
+	if tabledef.IsRowless(string(r.Type)) || len(m.types) > 0 && !m.schemas.HasType(&r.View, m.types) {
 		return c, false
 	}
 	if m.rules != nil {

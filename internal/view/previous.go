@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -23,7 +23,7 @@ func (m *mapper) needsRow(r *record) bool {
 	if m.captured {
 		return needsCapturedRow(r)
 	}
-	return len(m.rulesFor(r)) > 0 || string(r.Type) == resource.TypeRefused
+	return len(m.rulesFor(r)) > 0 || string(r.Type) == tabledef.ChangeRefused
 }
 
 // loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.

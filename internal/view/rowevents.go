@@ -6,23 +6,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
 // The events of a captured table describe whole rows, and a refusal stands for a change that the log lacks. Views that are
 // not captured also recognize both, by their form.
 
-const (
-	typeRead    = "RowRead"
-	typeDeleted = "RowDeleted"
-	// missedChange is the key in _error for a change that the row lacks. It is not a valid name of a configured column.
-	missedChange = "gesta.refused"
-)
+// missedChange is the key in _error for a change that the row lacks. It is not a valid name of a configured column.
+const missedChange = tabledef.ChangeRefused
 
 // hasAfter reports whether the events of a type have a row in data.after.
 func hasAfter(eventType []byte) bool {
 	switch string(eventType) {
-	case typeRead, "RowInserted", "RowUpdated":
+	case tabledef.RowRead, tabledef.RowInserted, tabledef.RowUpdated:
 		return true
 	}
 	return false
@@ -65,7 +62,7 @@ func (p *plan) readsRowEvents() bool {
 		return len(r.Members) > 0 && (r.Members[0] == "after" || r.Members[0] == "before")
 	}
 	return slices.ContainsFunc(p.expressions, func(x *expression) bool {
-		return slices.ContainsFunc(x.References("data"), isPart) || slices.Contains(x.Strings(), typeDeleted)
+		return slices.ContainsFunc(x.References("data"), isPart) || slices.Contains(x.Strings(), tabledef.RowDeleted)
 	})
 }
 
@@ -108,7 +105,7 @@ func (m *mapper) applyRefusal(c *change, r *record) bool {
 	data := maps.Collect(m.scope.Payload().Members())
 	_, hasPlace := data["place"]
 	refusedType := data["type"].Text
-	if !hasPlace && !hasAfter([]byte(refusedType)) && refusedType != typeDeleted {
+	if !hasPlace && !hasAfter([]byte(refusedType)) && refusedType != tabledef.RowDeleted {
 		return false
 	}
 	if len(m.types) > 0 && !m.mayList(refusedType) {

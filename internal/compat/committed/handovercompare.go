@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/compat/committed/overlap"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -105,7 +106,7 @@ type comparedEntity struct {
 func rowOf(e *eventwire.Recorded) overlap.Digest { return overlap.Sum(e.Key + "\xff" + entityKey(e)) }
 
 func (c *comparison) addStaged(_ context.Context, e *eventwire.Recorded) error {
-	if e.Type == resource.TypeRefused {
+	if e.Type == tabledef.ChangeRefused {
 		return errs.New(errs.Invalid, "cannot compare type %.80s with its table, because a row cannot be captured: %.600s",
 			c.id, e.Data)
 	}

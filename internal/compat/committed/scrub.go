@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -178,7 +179,7 @@ func (s *session) scrubTopic(ctx context.Context, topic string) (more bool, err 
 // deletions, by upstream time. Those deletions have the same time, and stream keys that extend the table's.
 func (s *session) truncations(ctx context.Context, spec event.ReadSpec) (map[int64][]string, error) {
 	times := map[int64][]string{}
-	spec.Types = [][]byte{[]byte(resource.TypeTruncated)}
+	spec.Types = [][]byte{[]byte(tabledef.TableTruncated)}
 	return times, s.scan(ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
 		if e.Metadata[resource.MetadataRowsKept] == "" && !e.Time.IsZero() {
 			times[e.Time.UnixNano()] = append(times[e.Time.UnixNano()], e.Key)

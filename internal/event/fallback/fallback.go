@@ -28,6 +28,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // InitialSnapshot is what the events of a captured table show about its first snapshot.
@@ -57,7 +58,7 @@ func (s InitialSnapshot) After(
 			beforeCommit = s
 			commitTime = e.Recorded
 		}
-		if string(e.Type) != "RowRead" {
+		if string(e.Type) != tabledef.RowRead {
 			continue
 		}
 		if e.Revision == 1 {
@@ -358,7 +359,8 @@ func (f *ForeignRow) isIn(ctx context.Context, read logscan.ReadFunc, key []byte
 	if err != nil {
 		return false, err
 	}
-	return e.Source != f.Source && (e.Type == "RowRead" || e.Type == "RowInserted" || e.Type == "RowUpdated"), nil
+	hasRow := e.Type == tabledef.RowRead || e.Type == tabledef.RowInserted || e.Type == tabledef.RowUpdated
+	return e.Source != f.Source && hasRow, nil
 }
 
 // RemovedByPolicy returns the highest offset of a topic that a retention policy may have removed, or 0. Only deletions

@@ -12,13 +12,10 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 const (
-	rowRead     = "RowRead"
-	rowInserted = "RowInserted"
-	rowUpdated  = "RowUpdated"
-	rowDeleted  = "RowDeleted"
 	// These are the types of a row that is captured as a Committed entity.
 	entityUpsert = "upsert"
 	entityDelete = "delete"
@@ -29,13 +26,14 @@ const (
 )
 
 var rowTypes = [][]byte{
-	[]byte(rowRead), []byte(rowInserted), []byte(rowUpdated), []byte(rowDeleted),
+	[]byte(tabledef.RowRead), []byte(tabledef.RowInserted), []byte(tabledef.RowUpdated), []byte(tabledef.RowDeleted),
 	[]byte(entityUpsert), []byte(entityDelete),
 }
 
 // counterparts maps the type of each event of a key update to that of the other.
 var counterparts = map[string]string{
-	rowDeleted: rowInserted, rowInserted: rowDeleted, entityDelete: entityUpsert, entityUpsert: entityDelete,
+	tabledef.RowDeleted: tabledef.RowInserted, tabledef.RowInserted: tabledef.RowDeleted,
+	entityDelete: entityUpsert, entityUpsert: entityDelete,
 }
 
 // sourceEventID matches the IDs that a source generates, and captures the writer's prefix and the counter.
@@ -149,7 +147,7 @@ func (k *KeyUpdates) Find(ctx context.Context, key string, captured bool) (keys 
 // startsRow reports whether the events that precede e, if any, belong to another row. An entity's upsert may be an update.
 func startsRow(e *logscan.Event) bool {
 	typ := string(e.Type)
-	return typ == rowInserted || typ == event.Tombstone || typ == rowRead && (e.Revision == 1 || e.Begins)
+	return typ == tabledef.RowInserted || typ == event.Tombstone || typ == tabledef.RowRead && (e.Revision == 1 || e.Begins)
 }
 
 // otherEvent returns the event that forms a key update with an insertion or a deletion, or nil if it finds none.
@@ -160,7 +158,7 @@ func (k *KeyUpdates) otherEvent(ctx context.Context, e *logscan.Event) *eventwir
 	}
 	parts := sourceEventID.FindSubmatch(e.ID)
 	counter, _ := strconv.ParseUint(string(parts[2]), 36, 64) // twelve digits fit
-	isInsertion := own.Type == rowInserted || own.Type == entityUpsert
+	isInsertion := own.Type == tabledef.RowInserted || own.Type == entityUpsert
 	next := counter + 1
 	if isInsertion {
 		next = counter - 1

@@ -58,13 +58,13 @@ func withoutOldValues(data []byte) []byte {
 
 func (r *Events) truncated(t *Table, at Position) source.Event {
 	r.data = append(jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
-	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Copy(r.data), Time: at.Time(), Table: t.shape}
+	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: tabledef.TableTruncated, Data: r.arena.Copy(r.data), Time: at.Time(), Table: t.shape}
 }
 
 // refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key
 // column is excluded.
 func (r *Events) refuse(t *Table, row []Cell, reason string, at Position) source.Event {
-	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.Time()}
+	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: tabledef.ChangeRefused, Time: at.Time()}
 	r.data = jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name))
 	if row != nil && t.refused == "" {
 		if key := t.appendKey(nil, row); utf8.Valid(key) {

@@ -94,7 +94,7 @@ func (s *Streams) HasRows(ctx context.Context, rel *Relation) (bool, error) {
 // hasForeignRows reports whether a table's topic has rows that a source of another name wrote last, before an offset.
 func (s *Streams) hasForeignRows(ctx context.Context, t *Table, before uint64) (bool, error) {
 	for found, err := range s.Written.ForeignStreams(ctx, t.topic, t.prefix, before) {
-		if err != nil || found.Type == TypeRead || found.Type == TypeInserted || found.Type == TypeUpdated {
+		if err != nil || found.Type == tabledef.RowRead || found.Type == tabledef.RowInserted || found.Type == tabledef.RowUpdated {
 			return true, err
 		}
 	}
@@ -132,11 +132,11 @@ func (s *Streams) Stale(ctx context.Context, rel *Relation, since uint64) iter.S
 // noRow reports whether a stream does not currently represent a row. The stream with the empty key also holds
 // table-level events.
 func noRow(s source.Stream) bool {
-	return isDeletion(s.Type) || s.Key == "" && resource.IsRowless(s.Type)
+	return isDeletion(s.Type) || s.Key == "" && tabledef.IsRowless(s.Type)
 }
 
 // isDeletion reports whether events of a type delete a row.
-func isDeletion(typ string) bool { return typ == TypeDeleted || typ == resource.TypeDelete }
+func isDeletion(typ string) bool { return typ == tabledef.RowDeleted || typ == resource.TypeDelete }
 
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
@@ -217,7 +217,7 @@ func (s *Streams) delete(ctx context.Context, rel *Relation, streams iter.Seq2[s
 func (t *Table) changed(events []source.Event) map[string]bool {
 	rows := map[string]bool{}
 	for i := range events {
-		if e := &events[i]; e.Topic == t.topic && strings.HasPrefix(e.Key, t.prefix) && !resource.IsRowless(e.Type) {
+		if e := &events[i]; e.Topic == t.topic && strings.HasPrefix(e.Key, t.prefix) && !tabledef.IsRowless(e.Type) {
 			rows[e.Key] = !isDeletion(e.Type)
 		}
 	}

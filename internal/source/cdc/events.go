@@ -12,16 +12,6 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// The event types of row changes.
-const (
-	TypeRead      = "RowRead"
-	TypeInserted  = "RowInserted"
-	TypeUpdated   = "RowUpdated"
-	TypeDeleted   = "RowDeleted"
-	TypeTruncated = "TableTruncated"
-	TypeRefused   = "gesta.refused" // a change that could not be captured
-)
-
 // Database holds the settings and conventions that differ between databases.
 type Database struct {
 	// Tables lists the captured tables and Excluded the excluded columns, as written in the source's definition.
@@ -101,16 +91,16 @@ func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Even
 	case t.entities != nil:
 		return r.appendEntities(to, t, c, at)
 	case c.Op == Read:
-		return append(to, r.row(t, TypeRead, nil, c.New, at))
+		return append(to, r.row(t, tabledef.RowRead, nil, c.New, at))
 	case c.Op == Insert:
-		to = append(to, r.row(t, TypeInserted, nil, c.New, at))
+		to = append(to, r.row(t, tabledef.RowInserted, nil, c.New, at))
 	case c.Op == Delete:
-		return append(to, r.row(t, TypeDeleted, c.Old, nil, at))
+		return append(to, r.row(t, tabledef.RowDeleted, c.Old, nil, at))
 	case c.ChangesKey():
-		to = append(to, r.row(t, TypeDeleted, c.Old, nil, at), r.row(t, TypeInserted, nil, c.New, at))
+		to = append(to, r.row(t, tabledef.RowDeleted, c.Old, nil, at), r.row(t, tabledef.RowInserted, nil, c.New, at))
 		to[len(to)-1].FormerKey = new(to[len(to)-2].Key)
 	default:
-		to = append(to, r.row(t, TypeUpdated, c.Old, c.New, at))
+		to = append(to, r.row(t, tabledef.RowUpdated, c.Old, c.New, at))
 	}
 	to[len(to)-1].ReadAhead = c.ReadAhead
 	return to

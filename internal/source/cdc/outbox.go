@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -113,5 +114,5 @@ func (o *Outbox) refuse(rel *Relation, e *source.Event, reason string, at Positi
 	data = jsonquote.AppendUnvalidated(append(data, `,"place":`...), []byte(at.String()))
 	data = append(jsonquote.AppendUnvalidated(append(data, `,"reason":`...), []byte(reason)), '}')
 	topic := o.Source.TopicOf(map[string]string{resource.NameAggregateType: rel.Table})
-	return source.Event{Topic: topic, Type: TypeRefused, Data: data, Time: at.Time()}
+	return source.Event{Topic: topic, Type: tabledef.ChangeRefused, Data: data, Time: at.Time()}
 }

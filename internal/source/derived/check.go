@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -75,7 +76,7 @@ func (t *dryRun) event(ctx context.Context, recorded []byte, v *eventwire.View) 
 	}
 	t.produced += len(r.events) - int(r.refused.events)
 	for i := range r.events {
-		if e := &r.events[i]; t.example == "" && e.Type != typeRefused {
+		if e := &r.events[i]; t.example == "" && e.Type != tabledef.ChangeRefused {
 			t.example = formatExample(e)
 		}
 	}
@@ -104,7 +105,7 @@ func (t *dryRun) notes() []string {
 		all[0] += ", such as " + t.example
 	}
 	if f := &t.refused; f.events > 0 {
-		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, typeRefused, f.lastErr))
+		all = append(all, fmt.Sprintf("events that fail the mapping (%d) produce an event of type %s, for example %s", f.events, tabledef.ChangeRefused, f.lastErr))
 	}
 	if f := &t.missingField; f.events > 0 {
 		all = append(all, fmt.Sprintf(

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -286,7 +287,7 @@ func (w *derivation) refuse(id, key string, err error) {
 		Reason   string `json:"reason"`
 	}{w.input.Topic, w.input.Key, w.input.Revision, w.input.ID, reason[:min(len(reason), maxReasonBytes)]})
 	w.events = append(w.events, source.Event{
-		Topic: w.topic, Key: key, ID: id, Type: typeRefused, Data: data, Time: w.input.RecordedTime,
+		Topic: w.topic, Key: key, ID: id, Type: tabledef.ChangeRefused, Data: data, Time: w.input.RecordedTime,
 		Metadata: map[string]string{event.CausationID: w.input.ID},
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -235,7 +236,7 @@ func (f *feed) addFailures(s source.FeedStatus) source.FeedStatus {
 	}
 	if n := f.checkpoint.Refused; n > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf(
-			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, typeRefused, f.failed.refused.reason()))
+			"%d events failed the mapping; topic %s has an event of type %s for each%s", n, f.mapping.topic, tabledef.ChangeRefused, f.failed.refused.reason()))
 	}
 	if n := f.checkpoint.MissingField; n > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf(

@@ -9,13 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
-
-// typeRefused is the type of the event that records a mapping failure.
-const typeRefused = "gesta.refused"
 
 // mapping is the compiled definition of a derived topic. It is safe for concurrent use.
 type mapping struct {
@@ -98,7 +96,7 @@ func (m *mapping) matchesType(v *eventwire.View) bool {
 // selects reports whether an event may produce a result. gesta.refused events are skipped unless their type is listed
 // explicitly.
 func (m *mapping) selects(v *eventwire.View) bool {
-	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == typeRefused {
+	if !m.spec.Reads(string(v.Topic)) || len(m.types) == 0 && string(v.Type) == tabledef.ChangeRefused {
 		return false
 	}
 	if len(m.types) > 0 && !m.matchesType(v) {

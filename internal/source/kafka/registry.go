@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/confluent"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -68,7 +69,7 @@ func (a *awaitedSchema) failure(err error) error {
 	err = fmt.Errorf("waiting to decode the record at offset %d of partition %d: %w", a.offset, a.partition, err)
 	if errors.Is(err, confluent.ErrSchema) {
 		return stop("%s. Check that kafka.schema_registry.url is the producer's registry, or set "+
-			"kafka.schema_registry.on_unknown_schema to continue to store a %s event in place of such records", err, source.TypeRefused)
+			"kafka.schema_registry.on_unknown_schema to continue to store a %s event in place of such records", err, tabledef.ChangeRefused)
 	}
 	return err
 }
@@ -182,7 +183,7 @@ func refuse(e *source.Event, r *kgo.Record, reason error) {
 	if len(r.Value) <= maxRefusedValue {
 		placeholder.Value = r.Value
 	}
-	e.Type, e.SchemaVersion, e.ContentType = source.TypeRefused, 0, jsondata.TypeJSON
+	e.Type, e.SchemaVersion, e.ContentType = tabledef.ChangeRefused, 0, jsondata.TypeJSON
 	e.Data, _ = json.Marshal(placeholder) // cannot fail: it contains only strings and numbers
 }
 

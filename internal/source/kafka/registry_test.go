@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/confluent"
 	"github.com/gesta-db/gesta/internal/connector/kafka/confluent/registrytest"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -122,7 +123,7 @@ func TestUndecodableRecordsAreRefused(t *testing.T) {
 			Value  []byte
 		}
 		must(t, json.Unmarshal(b.Events[i].Data, &placeholder))
-		if b.Events[i].Type != source.TypeRefused || !strings.Contains(placeholder.Reason, reason) || string(placeholder.Value) != values[i] {
+		if b.Events[i].Type != tabledef.ChangeRefused || !strings.Contains(placeholder.Reason, reason) || string(placeholder.Value) != values[i] {
 			t.Errorf("%s: %s", b.Events[i].Type, b.Events[i].Data)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // Existing rows get a type's implicit default when a NOT NULL column is added. For some types that is an empty value
@@ -29,7 +29,7 @@ func TestImplicitDefaults(t *testing.T) {
 		j := d.newLog("items")
 		j.connector.translate = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"items"}}}, d.name)
 		must(t, j.open())
-		j.nextRow(cdc.TypeRead)
+		j.nextRow(tabledef.RowRead)
 		j.close()
 		alter := "alter table items modify n int"
 		for i, typ := range types {
@@ -37,11 +37,11 @@ func TestImplicitDefaults(t *testing.T) {
 		}
 		d.run(alter, "update items set n = 1")
 		must(t, j.open())
-		streamed := j.nextRow(cdc.TypeUpdated)
+		streamed := j.nextRow(tabledef.RowUpdated)
 		j.close()
 		j.checkpoint = map[string]any{}
 		must(t, j.open())
-		read := j.nextRow(cdc.TypeRead)
+		read := j.nextRow(tabledef.RowRead)
 		for i, typ := range types {
 			if name := fmt.Sprint("c", i); read[name] == nil || string(read[name]) != string(streamed[name]) {
 				t.Errorf("%s is %s in the binlog and %s in a snapshot", typ, streamed[name], read[name])

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // Snapshots of a table without a key neither lose nor double a row while writers keep changing it.
@@ -77,7 +77,7 @@ func TestKeylessTables(t *testing.T) {
 			t.Error("the empty table has events")
 		}
 		for key, head := range r.heads["notes"] {
-			if key != "" && head.Type != cdc.TypeDeleted {
+			if key != "" && head.Type != tabledef.RowDeleted {
 				t.Errorf("the stream of the former key %s ends with %s", key, head.Type)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -183,7 +184,7 @@ func TestReformattedKeysAreDeletedBeforeSnapshot(t *testing.T) {
 					last = b.Events[len(b.Events)-1]
 				}
 			}
-			if last.Type != cdc.TypeRead {
+			if last.Type != tabledef.RowRead {
 				t.Errorf("%s to %s: the last event is %s %s", c.from, c.to, last.Type, last.Key)
 			}
 		}

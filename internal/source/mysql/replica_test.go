@@ -135,7 +135,7 @@ func (r *replica) apply(e *source.Event) {
 	var data struct{ Before, After map[string]json.RawMessage }
 	must(r.t, json.Unmarshal(e.Data, &data))
 	def, rows := r.latest(e.Topic), r.rows[e.Topic]
-	if def == nil || e.Type == cdc.TypeRefused || data.After != nil && (def.Dropped || len(data.After) > len(def.Columns)) {
+	if def == nil || e.Type == tabledef.ChangeRefused || data.After != nil && (def.Dropped || len(data.After) > len(def.Columns)) {
 		r.t.Fatalf("%s does not match the definition %+v", lineOf(*e), def)
 	}
 	byID := func(row map[string]json.RawMessage) map[int]string {
@@ -146,7 +146,7 @@ func (r *replica) apply(e *source.Event) {
 		return values
 	}
 	switch before := byID(data.Before); {
-	case e.Type == cdc.TypeTruncated:
+	case e.Type == tabledef.TableTruncated:
 		rows = nil
 	case e.Key != "":
 		rows = slices.DeleteFunc(rows, func(row replicaRow) bool { return row.key == e.Key })

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // foldedRows is a replica of the table built from events, by key.
@@ -24,8 +24,8 @@ func (f foldedRows) apply(t *testing.T, events []source.Event) {
 			t.Fatal(err)
 		}
 		switch {
-		case e.Type == cdc.TypeTruncated:
-		case e.Type == cdc.TypeDeleted:
+		case e.Type == tabledef.TableTruncated:
+		case e.Type == tabledef.RowDeleted:
 			delete(f, e.Key)
 		case f[e.Key] == nil:
 			f[e.Key] = data.After
@@ -139,7 +139,7 @@ func TestUnsendableRow(t *testing.T) {
 		must(t, err)
 		j.write(b)
 		for _, e := range b.Events {
-			if count++; (e.Type == cdc.TypeRefused) != (e.Key == "77") {
+			if count++; (e.Type == tabledef.ChangeRefused) != (e.Key == "77") {
 				t.Errorf("%s %s %s", e.Key, e.Type, e.Data)
 			}
 		}

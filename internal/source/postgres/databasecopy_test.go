@@ -14,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // databaseCopy maintains copies of a source's tables from its definitions and events, as a mirror does. It fails the
@@ -140,7 +139,7 @@ func (c *databaseCopy) apply(e source.Event) {
 	}
 	var data struct{ Before, After map[string]json.RawMessage }
 	must(c.t, json.Unmarshal(e.Data, &data))
-	if e.Type == cdc.TypeTruncated {
+	if e.Type == tabledef.TableTruncated {
 		delete(c.rows, e.Topic)
 		return
 	}
@@ -152,15 +151,15 @@ func (c *databaseCopy) apply(e source.Event) {
 		old := formatRow(def, c.valuesOf(def, data.Before))
 		at = slices.IndexFunc(rows, func(r copiedRow) bool { return formatRow(def, r.values) == old })
 	}
-	if e.Type == cdc.TypeRead {
+	if e.Type == tabledef.RowRead {
 		c.reads[e.Topic]++
 	}
 	switch {
-	case at >= 0 && e.Type == cdc.TypeDeleted:
+	case at >= 0 && e.Type == tabledef.RowDeleted:
 		c.rows[e.Topic] = slices.Delete(rows, at, at+1)
 	case at >= 0:
 		maps.Copy(rows[at].values, c.valuesOf(def, data.After))
-	case e.Type != cdc.TypeDeleted:
+	case e.Type != tabledef.RowDeleted:
 		c.rows[e.Topic] = append(rows, copiedRow{e.Key, c.valuesOf(def, data.After)})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -87,7 +88,7 @@ func TestTruncate(t *testing.T) {
 		log.take(b.Events)
 		got.apply(t, b.Events)
 		for _, e := range b.Events {
-			if e.Type == cdc.TypeDeleted {
+			if e.Type == tabledef.RowDeleted {
 				deleted[e.Key]++
 			}
 		}
@@ -129,7 +130,7 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 		}
 	}()
 	streams := cdc.Streams{Events: rows, Written: log, Queue: queue}
-	for _, want := range []string{cdc.TypeDeleted + cdc.TypeTruncated, cdc.TypeTruncated} {
+	for _, want := range []string{tabledef.RowDeleted + tabledef.TableTruncated, tabledef.TableTruncated} {
 		var events []source.Event
 		add := func(c *Change) error {
 			events = rows.Append(events, c, testPosition)

@@ -5,8 +5,8 @@ import (
 	"math"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // A table without a key cannot be read in chunks, because its rows cannot be matched with streamed changes. It is read
@@ -134,10 +134,10 @@ func (s *snapshotter) tableStream(ctx context.Context, t *table) (*source.Stream
 // truncateKeyless removes the rows that a table had before it got its key. Its snapshot must follow.
 func (s *snapshotter) truncateKeyless(ctx context.Context, t *table, rel *Relation) error {
 	found, err := s.tableStream(ctx, t)
-	if err != nil || found == nil || found.Type == cdc.TypeTruncated {
+	if err != nil || found == nil || found.Type == tabledef.TableTruncated {
 		return err
 	}
-	if found.Type == cdc.TypeRefused && !s.checkpoint.Tables[t.String()].Fingerprint.Unkeyed {
+	if found.Type == tabledef.ChangeRefused && !s.checkpoint.Tables[t.String()].Fingerprint.Unkeyed {
 		return nil // a table with a key uses this stream for the refused rows whose key is unknown
 	}
 	events := s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.checkpoint.At})

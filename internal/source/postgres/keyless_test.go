@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -110,8 +110,8 @@ func TestUniqueIndexAsKey(t *testing.T) {
 func TestKeyAddedAndDropped(t *testing.T) {
 	c := newDatabaseCopy(t, oneItem)
 	for _, step := range []struct{ do, row, table string }{
-		{"alter table items drop constraint items_pkey", cdc.TypeDeleted, cdc.TypeRead},
-		{"alter table items add primary key (id)", cdc.TypeRead, cdc.TypeTruncated},
+		{"alter table items drop constraint items_pkey", tabledef.RowDeleted, tabledef.RowRead},
+		{"alter table items add primary key (id)", tabledef.RowRead, tabledef.TableTruncated},
 	} {
 		c.exec(step.do)
 		c.expectEqual()

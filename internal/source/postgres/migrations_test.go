@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -59,7 +60,7 @@ func (r *replica) stream() {
 		must(r.t, err)
 		r.take(b)
 		for _, e := range b.Events {
-			arrived = arrived || e.Topic == "ticks" && e.Type == cdc.TypeInserted && e.Key == fmt.Sprint(r.ticks)
+			arrived = arrived || e.Topic == "ticks" && e.Type == tabledef.RowInserted && e.Key == fmt.Sprint(r.ticks)
 		}
 	}
 }
@@ -79,12 +80,12 @@ func (r *replica) apply(e source.Event) {
 	var data struct{ After map[string]any }
 	must(r.t, json.Unmarshal(e.Data, &data))
 	switch e.Type {
-	case cdc.TypeTruncated:
+	case tabledef.TableTruncated:
 		return
-	case cdc.TypeDeleted:
+	case tabledef.RowDeleted:
 		delete(r.rows, e.Key)
 		return
-	case cdc.TypeRead:
+	case tabledef.RowRead:
 		r.reads++
 	}
 	if r.rows[e.Key] == nil {

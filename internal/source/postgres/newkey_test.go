@@ -4,14 +4,14 @@ import (
 	"math"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 func TestNewKeyAfterRefusedChange(t *testing.T) {
 	c := newDatabaseCopy(t, "create table notes(n int); alter table notes replica identity full; insert into notes values (1), (2)")
 	c.close()
-	c.log.take([]source.Event{{Topic: "notes", Type: cdc.TypeRefused}})
+	c.log.take([]source.Event{{Topic: "notes", Type: tabledef.ChangeRefused}})
 	c.exec("alter table notes add primary key (n)")
 	c.expectEqual("notes")
 }
@@ -26,7 +26,7 @@ func TestShortLivedKey(t *testing.T) {
 			c.exec(rekey + "(id, n) | insert into items values (2, 2) | " + rekey + "(" + last + ")")
 			c.expectEqual("items")
 			for found, err := range c.log.Streams(t.Context(), "items", "2/2", math.MaxUint64) {
-				if err != nil || found.Type != cdc.TypeDeleted {
+				if err != nil || found.Type != tabledef.RowDeleted {
 					t.Errorf("got the stream %+v and the error %v, want a deletion", found, err)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -71,7 +72,7 @@ func TestOutboxWithMissingColumns(t *testing.T) {
 		t.Error(got)
 	}
 	e := outboxSource().Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("e-1", "Order", "7", "OrderPaid")}, testPosition)[0]
-	if e.Type != cdc.TypeRefused || e.Topic != "outbox" {
+	if e.Type != tabledef.ChangeRefused || e.Topic != "outbox" {
 		t.Errorf("%+v", e)
 	}
 }

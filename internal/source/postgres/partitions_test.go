@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // partitionedTable returns the statements that create a table with a TOAST value in each row. root and low are the
@@ -54,7 +54,7 @@ func TestPartitionIdentities(t *testing.T) {
 	must(t, c.drainInto(func(b source.Batch) {
 		c.take(b)
 		for _, e := range b.Events {
-			if strings.Contains(string(e.Data), "null") || e.Type == cdc.TypeRefused {
+			if strings.Contains(string(e.Data), "null") || e.Type == tabledef.ChangeRefused {
 				t.Errorf("got %.150s, want a row without NULL", lineOf(e))
 			}
 			var data struct{ Before map[string]any }
@@ -62,7 +62,7 @@ func TestPartitionIdentities(t *testing.T) {
 			if e.Topic == "t10" && data.Before["p"] == 2.0 && len(data.Before) != 5 {
 				t.Errorf("got %.150s, want the complete old row", lineOf(e))
 			}
-			if e.Type == cdc.TypeUpdated {
+			if e.Type == tabledef.RowUpdated {
 				updates[e.Topic]++
 			}
 		}

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 func sourceOf(topic string, tables ...string) *resource.Source {
@@ -101,7 +101,7 @@ func TestExcludedColumns(t *testing.T) {
 	}
 	s.Postgres.ExcludeColumns = []string{"public.Orders.id"}
 	got = newRowEvents(s).Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("4711", "a", "2")}, testPosition)
-	if text := texts(t, got); strings.Contains(text, "4711") || got[0].Type != cdc.TypeRefused {
+	if text := texts(t, got); strings.Contains(text, "4711") || got[0].Type != tabledef.ChangeRefused {
 		t.Error(text)
 	}
 }

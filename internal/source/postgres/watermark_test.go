@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -380,7 +381,7 @@ func (w *simulation) fetchToast(xid, key int, c *Change) {
 // fold applies events to a replica of the table.
 func (w *simulation) fold(events []source.Event) {
 	for _, e := range events {
-		if e.Type == cdc.TypeTruncated {
+		if e.Type == tabledef.TableTruncated {
 			continue
 		}
 		var data struct{ After map[string]any }
@@ -392,7 +393,7 @@ func (w *simulation) fold(events []source.Event) {
 			s = &written{}
 			w.log[e.Key] = s
 		}
-		if s.revision, s.age = s.revision+1, w.age; e.Type == cdc.TypeDeleted {
+		if s.revision, s.age = s.revision+1, w.age; e.Type == tabledef.RowDeleted {
 			s.row = nil
 			continue
 		}

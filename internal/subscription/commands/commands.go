@@ -23,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/entity/inbox"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -65,7 +66,7 @@ var _ subscription.Sink = (*Sink)(nil)
 func Open(id string, s *resource.Subscription, options Options) (*Sink, error) {
 	to, language := s.To.Entity, filter.NewValues(s.WithState)
 	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone), parks: s.OnError == resource.OnErrorParkEvent}
-	o.placeholders = slices.Contains(s.Types, resource.TypeRefused) || strings.Contains(string(s.Where), resource.TypeRefused)
+	o.placeholders = slices.Contains(s.Types, tabledef.ChangeRefused) || strings.Contains(string(s.Where), tabledef.ChangeRefused)
 	var err error
 	if o.kind, err = language.Name("to.entity.kind", resource.Template(to.Kind).All()); err != nil {
 		return nil, err
@@ -117,10 +118,10 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 
 // mistakesPlaceholder reports whether c would present the data of a gesta.refused event as that of an ordinary command.
 func (o *Sink) mistakesPlaceholder(e *subscription.Event, c *entity.Call) bool {
-	if string(e.View.Type) != resource.TypeRefused || o.data != nil {
+	if string(e.View.Type) != tabledef.ChangeRefused || o.data != nil {
 		return false
 	}
-	return !o.placeholders && !strings.Contains(c.Command, resource.TypeRefused)
+	return !o.placeholders && !strings.Contains(c.Command, tabledef.ChangeRefused)
 }
 
 // send delivers the command c for an event, with a receipt if its kind supports one.

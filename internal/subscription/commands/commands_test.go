@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/entity/inbox"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -110,7 +111,7 @@ func TestRemovals(t *testing.T) {
 
 // The data of a gesta.refused event reaches an entity only if the subscription expects it.
 func TestPlaceholders(t *testing.T) {
-	of := eventwire.Event{ID: "e1", Type: resource.TypeRefused, ContentType: "application/json", Data: []byte(`{}`)}
+	of := eventwire.Event{ID: "e1", Type: tabledef.ChangeRefused, ContentType: "application/json", Data: []byte(`{}`)}
 	recorded := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), 1, 1, []byte("orders"), []byte("o-7"), 1)
 	e := subscription.Event{Recorded: recorded}
 	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
@@ -118,7 +119,7 @@ func TestPlaceholders(t *testing.T) {
 	}
 	for name, change := range map[string]func(*resource.Subscription){
 		"unexpected": func(*resource.Subscription) {},
-		"types":      func(s *resource.Subscription) { s.Types = []string{resource.TypeRefused} },
+		"types":      func(s *resource.Subscription) { s.Types = []string{tabledef.ChangeRefused} },
 		"where":      func(s *resource.Subscription) { s.Where = `type == "gesta.refused"` },
 		"command":    func(s *resource.Subscription) { s.To.Entity.Command = "{type}" },
 		"data":       func(s *resource.Subscription) { s.To.Entity.Data = `{"order": key}` },

@@ -6,7 +6,6 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -74,7 +73,7 @@ func (a *Assembler) FindParts(events []subscription.Event) (found bool) {
 		events = events[len(commit):]
 		// The placeholder of a refused change has no metadata. The two ends differ only if commitOf has merged commits.
 		first, last := 0, len(commit)-1
-		for first < last && string(commit[first].View.Type) == resource.TypeRefused {
+		for first < last && string(commit[first].View.Type) == tabledef.ChangeRefused {
 			first++
 		}
 		if found = a.notePart(&commit[first].View) || found; first < last {

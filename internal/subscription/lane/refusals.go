@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -43,7 +43,7 @@ var errReplayRefused = errs.New(errs.Rejected, "a change that its source refused
 	"(any other parked events are being replayed); `gesta subscriptions describe` shows the remedy")
 
 // isRefused reports whether the event is the placeholder for a change that its source refused.
-func isRefused(e *subscription.Event) bool { return string(e.View.Type) == resource.TypeRefused }
+func isRefused(e *subscription.Event) bool { return string(e.View.Type) == tabledef.ChangeRefused }
 
 // WithoutRefused removes the placeholders from a batch.
 func WithoutRefused(events []subscription.Event) []subscription.Event {
@@ -127,13 +127,13 @@ func (s *refusalSet) remove(p subscription.HoldKey) {
 // replaces those, and only a mirror applies one.
 func replacesStream(e *subscription.Event, mirror bool) bool {
 	typ := string(e.View.Type)
-	if typ == resource.TypeTruncated {
+	if typ == tabledef.TableTruncated {
 		return mirror
 	}
 	if key := string(e.View.Key); key == "" || e.Table != nil && key == strings.TrimSuffix(e.Table.KeyPrefix, "/") {
 		return false
 	}
-	if typ != subscription.TypeRowRead && typ != subscription.TypeRowInserted && typ != subscription.TypeRowUpdated && typ != subscription.TypeRowDeleted {
+	if typ != tabledef.RowRead && typ != tabledef.RowInserted && typ != tabledef.RowUpdated && typ != tabledef.RowDeleted {
 		return e.Removes()
 	}
 	var row struct {

@@ -9,7 +9,6 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -88,9 +87,9 @@ func (w *simulation) writeCommit(transaction, n int, metadata map[string]string)
 	}
 	for range n {
 		name := []string{"a", "b"}[w.r.IntN(2)]
-		e := eventwire.Event{Type: subscription.TypeRowUpdated, Data: []byte(`{"key":{"id":1}}`), Metadata: metadata}
+		e := eventwire.Event{Type: tabledef.RowUpdated, Data: []byte(`{"key":{"id":1}}`), Metadata: metadata}
 		if kind := w.r.IntN(10); kind == 0 {
-			e.Type = resource.TypeRefused
+			e.Type = tabledef.ChangeRefused
 		} else if kind == 1 {
 			e.Data = []byte(`{"key":{"id":1},"unchanged":["notes"]}`)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -198,7 +199,7 @@ func (s *definition) mode(pipeline *Pipeline) lane.Mode {
 		return lane.WholeUnits
 	case len(table.Statements) > 0:
 		return lane.Statements(s.origin(pipeline.Cluster))
-	case len(table.Upsert) == 0, slices.Equal(s.spec.Types, []string{resource.TypeRefused}): // it stores placeholders on purpose
+	case len(table.Upsert) == 0, slices.Equal(s.spec.Types, []string{tabledef.ChangeRefused}): // it stores placeholders on purpose
 		return lane.Rows
 	case table.Version != "":
 		return lane.VersionedUpserts

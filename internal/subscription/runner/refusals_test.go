@@ -8,7 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
@@ -16,7 +16,7 @@ import (
 )
 
 func refusedChange(topic, key string) subscriptiontest.Change {
-	return subscriptiontest.Change{Topic: topic, Key: key, Typ: resource.TypeRefused, Data: `{"reason":"too large"}`}
+	return subscriptiontest.Change{Topic: topic, Key: key, Typ: tabledef.ChangeRefused, Data: `{"reason":"too large"}`}
 }
 
 // wantRefusals checks the streams and revisions that the status lists as parked.
@@ -46,7 +46,7 @@ func TestRefusedChangesAreDeadLetters(t *testing.T) {
 			for _, key := range []string{"1", "2", "3", "3", "4"} {
 				log.Transaction(refusedChange("shop.orders", key))
 			}
-			log.Transaction(subscriptiontest.Change{Topic: "shop.orders", Key: "1", Typ: subscription.TypeRowUpdated, Data: `{"key":{"id":1},"unchanged":["notes"]}`})
+			log.Transaction(subscriptiontest.Change{Topic: "shop.orders", Key: "1", Typ: tabledef.RowUpdated, Data: `{"key":{"id":1},"unchanged":["notes"]}`})
 			table.want(t, "1")
 			wantRefusals(t, m, "1#1 2#1 3#2 4#1")
 
@@ -68,7 +68,7 @@ func TestRefusedChangesAreDeadLetters(t *testing.T) {
 				}
 			}
 
-			log.Transaction(row("shop.orders", "1"), subscriptiontest.Change{Topic: "shop.orders", Key: "2", Typ: subscription.TypeRowDeleted, Data: `{"key":{"id":2}}`})
+			log.Transaction(row("shop.orders", "1"), subscriptiontest.Change{Topic: "shop.orders", Key: "2", Typ: tabledef.RowDeleted, Data: `{"key":{"id":2}}`})
 			wantRefusals(t, m, "3#2 4#1")
 			log.Transaction(subscriptiontest.Change{Topic: "shop.orders", Key: "4", Typ: event.Tombstone, Metadata: map[string]string{event.RemovesHistoryName: "true"}})
 			table.want(t, "1 2 | 4")
@@ -85,9 +85,9 @@ func TestRefusalInATableWithoutAKey(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, _ := newCopy(t, log, mirrorSpec)
-		log.Transaction(refusedChange("shop.all", "log"), subscriptiontest.Change{Topic: "shop.all", Key: "log", Typ: subscription.TypeRowInserted, Data: `{"key":{}}`})
+		log.Transaction(refusedChange("shop.all", "log"), subscriptiontest.Change{Topic: "shop.all", Key: "log", Typ: tabledef.RowInserted, Data: `{"key":{}}`})
 		wantRefusals(t, m, "log#1")
-		log.Transaction(subscriptiontest.Change{Topic: "shop.all", Key: "log", Typ: resource.TypeTruncated})
+		log.Transaction(subscriptiontest.Change{Topic: "shop.all", Key: "log", Typ: tabledef.TableTruncated})
 		wantRefusals(t, m, "")
 	})
 }

@@ -18,14 +18,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // mayHaveTable reports whether an event has a type that occurs in the topic of a captured table.
 func mayHaveTable(e *subscription.Event) bool {
 	switch string(e.View.Type) {
-	case subscription.TypeRowRead, subscription.TypeRowInserted, subscription.TypeRowUpdated, subscription.TypeRowDeleted, resource.TypeTruncated, resource.TypeRefused, event.Tombstone:
+	case tabledef.RowRead, tabledef.RowInserted, tabledef.RowUpdated, tabledef.RowDeleted,
+		tabledef.TableTruncated, tabledef.ChangeRefused, event.Tombstone:
 		return true
 	}
 	return false

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -27,7 +28,7 @@ func (w *worker) checkTruncation(ctx context.Context, batch []subscription.Event
 	}
 	i := slices.IndexFunc(batch, func(e subscription.Event) bool {
 		// In a table without a key, the event also starts each snapshot, and no deletions accompany it.
-		return string(e.View.Type) == resource.TypeTruncated && (e.Table == nil || len(e.Table.Key) > 0)
+		return string(e.View.Type) == tabledef.TableTruncated && (e.Table == nil || len(e.Table.Key) > 0)
 	})
 	if i < 0 || !w.pipeline.copiesOnly(string(batch[i].View.Topic)) {
 		return nil

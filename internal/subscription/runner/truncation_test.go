@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
@@ -49,8 +50,8 @@ func truncateCopy(t *testing.T, before subscriptiontest.Change, specs ...string)
 	m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: table}})
 	log.Transaction(before)
 	table.take()
-	log.Transaction(subscriptiontest.Change{Topic: "shop.orders", Key: "1", Typ: subscription.TypeRowDeleted},
-		subscriptiontest.Change{Topic: "shop.orders", Typ: resource.TypeTruncated}, row("shop.orders", "3"))
+	log.Transaction(subscriptiontest.Change{Topic: "shop.orders", Key: "1", Typ: tabledef.RowDeleted},
+		subscriptiontest.Change{Topic: "shop.orders", Typ: tabledef.TableTruncated}, row("shop.orders", "3"))
 	return m, table
 }
 

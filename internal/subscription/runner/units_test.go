@@ -35,7 +35,7 @@ func rows(first, n int) (all []subscriptiontest.Change) {
 }
 
 func row(topic, key string) subscriptiontest.Change {
-	return subscriptiontest.Change{Topic: topic, Key: key, Typ: subscription.TypeRowInserted, Data: `{"key":{"id":1}}`}
+	return subscriptiontest.Change{Topic: topic, Key: key, Typ: tabledef.RowInserted, Data: `{"key":{"id":1}}`}
 }
 
 // define returns the event for a version of the table in a topic. Only the table named log has no key.

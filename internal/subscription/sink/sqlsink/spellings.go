@@ -8,7 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/lazy"
 	"github.com/gesta-db/gesta/internal/connector/sqltable"
-	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -87,7 +87,7 @@ func (s *Sink[S]) recordSpellings(ctx context.Context, c S, w *Work) error {
 	for i := range w.Batch.events {
 		e := &w.Batch.events[i].View
 		spelling, ok := key.conversion.Spelling(string(e.Key), key.Precision)
-		if ok && !slices.Contains(recorded, spelling) && !resource.IsRowless(string(e.Type)) {
+		if ok && !slices.Contains(recorded, spelling) && !tabledef.IsRowless(string(e.Type)) {
 			recorded = append(recorded, spelling)
 			records = append(records, key.record(spelling))
 		}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -106,7 +107,7 @@ func (c *compiler) orderSplitKeys(p *Plan) {
 func (p *Plan) splitAll(lane subscription.Lane, b *Batch, events []subscription.Event) error {
 	m := splitMapping{mapping: mapping{Plan: p, lane: lane, batch: b}}
 	for i := range events {
-		if events[i].Removes() || resource.IsRowless(string(events[i].View.Type)) {
+		if events[i].Removes() || tabledef.IsRowless(string(events[i].View.Type)) {
 			continue
 		}
 		m.setEvent(&events[i])

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -113,7 +114,7 @@ const parallelThreshold = 100
 func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.Event, from, to int) (err error) {
 	m := mapping{Plan: p, lane: lane, batch: b}
 	for i := from; i < to; i++ {
-		if p.unchanged != nil && resource.IsRowless(string(events[i].View.Type)) {
+		if p.unchanged != nil && tabledef.IsRowless(string(events[i].View.Type)) {
 			continue // a touch without a key is dropped later
 		}
 		m.setEvent(&events[i])
