@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
@@ -28,8 +29,8 @@ type StateQuery struct {
 	// fails at once with entity.ReasonNoFittingBuild or entity.ReasonUnreadable.
 	Exact bool
 
-	// State sets Warnings and their codes if the log does not cover the time in At.
-	Warnings, WarningCodes []string
+	// State sets Warnings if the log does not cover the time in At.
+	Warnings []notice.Notice
 }
 
 // call returns a call for one attempt of the query.
@@ -80,8 +81,7 @@ func (es *entityService) explainPast(ctx context.Context, q *StateQuery, outcome
 	case outcome != nil:
 		return errs.As(fmt.Errorf("%w; however, %s", outcome, warning))
 	}
-	q.Warnings = []string{warning}
-	q.WarningCodes = []string{"past_not_covered"}
+	q.Warnings = []notice.Notice{{Code: notice.PastNotCovered, Text: warning}}
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
@@ -17,7 +18,7 @@ import (
 
 // CheckCapturedPast returns a warning if a view of a captured table may not show a state that its database had at a point.
 // It refuses a point before the end of the initial snapshot. The caller has a snapshot of the view for that point.
-func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragelog.Point) ([]Warning, error) {
+func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragelog.Point) ([]notice.Notice, error) {
 	t := view.t
 	l := t.newestLayout.Load()
 	if l == nil || t.coverage == nil {
@@ -31,7 +32,7 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 	case err != nil:
 		return nil, err
 	case u == nil && l.Caveat != "" && at.Offset >= l.Offset:
-		return []Warning{differsFromTable(view.Name, l.Caveat)}, nil
+		return []notice.Notice{differsFromTable(view.Name, l.Caveat)}, nil
 	case u == nil:
 		return nil, nil
 	}
@@ -44,7 +45,7 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 	case u.Reason == coverage.Unrecorded && u.From == 0:
 		err = s.checkUnrecordedSnapshot(ctx, view, at.Offset)
 	}
-	return []Warning{differsFromTable(view.Name, coveragelog.Explain(u, true))}, err
+	return []notice.Notice{differsFromTable(view.Name, coveragelog.Explain(u, true))}, err
 }
 
 func errSnapshotRunning(view, sourceName string) error {
@@ -162,7 +163,7 @@ func originsOf(versions []tableVersion) (origins []columnOrigin) {
 
 // CheckPastColumns returns a warning for each captured column that a statement depends on, but that the table did not have
 // with its current type at an offset. reads reports whether the statement reads one of the view's columns.
-func (t *Table) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []Warning) {
+func (t *Table) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []notice.Notice) {
 	l := t.t.newestLayout.Load()
 	if l == nil {
 		return nil

@@ -17,6 +17,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
@@ -262,7 +263,7 @@ func (m *member) query(ctx context.Context, r view.Request, sql string) (rows, w
 		rows = append(rows, strings.Join(values, "|"))
 		return nil
 	})
-	return rows, view.Messages(snapshot.Warnings), err
+	return rows, notice.Texts(snapshot.Warnings), err
 }
 
 // want checks the result of a statement that reads one view, with the default consistency.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/base/notice"
 )
 
 // The freshness rule: a result reflects the requested position under the current definition, or says why not.
@@ -31,7 +33,7 @@ type verdict struct {
 	behind []tableShard
 	// exact is set if the tables must be complete and at one position.
 	exact    bool
-	warnings []Warning
+	warnings []notice.Notice
 	// leaderless is since when one of the shards has had no reachable leader, if the query must be warned of that.
 	leaderless time.Time
 }
@@ -81,11 +83,11 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		layout := t.newestLayout.Load()
 		hasOldLayout := !t.def.Layout.equal(layout) || layout.lacksSourceTypes()
 		if difference != unchanged || hasOldLayout || t.hasLegacyRows() || t.needsRepair(s.o.States) {
-			v.warn(WarnOutdatedDefinition,
+			v.warn(notice.OutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}
 		if !t.built() || (!v.exact && t.mayLackRows()) {
-			v.warn(WarnViewIncomplete, "view %s is incomplete: %s", name, t.reason())
+			v.warn(notice.ViewIncomplete, "view %s is incomplete: %s", name, t.reason())
 		}
 		if source.text != "" && !n.past { // see CheckCapturedPast
 			v.warnings = append(v.warnings, differsFromTable(name, source.text))
@@ -97,10 +99,10 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.warnings = append(v.warnings, differsFromTable(name, "it has not caught up with another view of its source"))
 		}
 		if t.cause() != nil || s.prober.isFrozen(t) {
-			v.warn(WarnViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.reason())
+			v.warn(notice.ViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.reason())
 		}
 		if shard, since := s.prober.leaderlessShard(t); !since.IsZero() {
-			v.warn(WarnNoLeader, "view %s may be outdated, because this node cannot reach the leader of shard %d", name, shard)
+			v.warn(notice.NoLeader, "view %s may be outdated, because this node cannot reach the leader of shard %d", name, shard)
 			if v.leaderless.IsZero() || since.Before(v.leaderless) {
 				v.leaderless = since
 			}
@@ -108,7 +110,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 	}
 	v.stalled = v.stalled || v.obstacle != "" && s.isChangeStalled(v.waitFor)
 	if len(n.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
-		v.warn(WarnNoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
+		v.warn(notice.NoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v
 }
@@ -135,8 +137,8 @@ func (s *tableSet) replacementReason(t *table) string {
 	return "the build has not started"
 }
 
-func (v *verdict) warn(code WarningCode, format string, args ...any) {
-	v.warnings = append(v.warnings, Warningf(code, format, args...))
+func (v *verdict) warn(code notice.Code, format string, args ...any) {
+	v.warnings = append(v.warnings, notice.New(code, format, args...))
 }
 
 // isBehind reports whether a table must advance in a shard before the query can read it.

@@ -3,6 +3,8 @@ package view
 import (
 	"context"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/base/notice"
 )
 
 // A live query that reads one key is not woken by the commits that write other keys, so the cost of a commit does not
@@ -35,7 +37,7 @@ type watchedTable struct {
 	valueKinds [4]int
 	// The remaining fields are what notifyKeyWatches has last seen.
 	changes, unkeyed uint64
-	warnings         []Warning
+	warnings         []notice.Notice
 }
 
 // WatchKey returns the watch of a key, for Request.Key. The caller must pass it to UnwatchKey.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/feed"
@@ -124,7 +125,7 @@ type Snapshot struct {
 	MissingTopics []string
 	// Position has, for each shard of the views, the position that all of them have reached.
 	Position position.List
-	Warnings []Warning
+	Warnings []notice.Notice
 	// Leaderless is since when a shard of a stale or running query has had no reachable leader, or zero.
 	Leaderless time.Time
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
@@ -96,8 +97,8 @@ func (n *Snapshot) trailsItsSource(t *table) bool {
 }
 
 // differsFromTable returns the warning for a captured view.
-func differsFromTable(view, cause string) Warning {
-	return Warningf(WarnViewIncomplete, "view %s may differ from its table: %s", view, cause)
+func differsFromTable(view, cause string) notice.Notice {
+	return notice.New(notice.ViewIncomplete, "view %s may differ from its table: %s", view, cause)
 }
 
 // watchSources notifies the queries of captured tables whose caveat has changed. A runner polls, so this is also the timer

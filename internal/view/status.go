@@ -13,6 +13,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -75,7 +76,7 @@ func (t *table) reason() string {
 }
 
 // warnings describes the problems with the table's data. They quote none of it.
-func (t *table) warnings() (all []Warning) {
+func (t *table) warnings() (all []notice.Notice) {
 	name, p := t.def.plainName(), &t.progress
 	if p.Errors > 0 {
 		count := fmt.Sprint(p.Errors) // clients recognize a repeated warning if only its numbers change
@@ -86,17 +87,17 @@ func (t *table) warnings() (all []Warning) {
 		if t.plan.withState {
 			ofStates = "; all values of an entity are NULL if it has an event that the view's build cannot read"
 		}
-		all = append(all, Warningf(WarnRowErrors,
+		all = append(all, notice.New(notice.RowErrors,
 			"view %s: in %s of the rows, a value could not be computed or does not fit its type, so queries that filter or "+
 				"join on it may omit those rows; see the column _error%s%s", name, count, ofStates, unfitAdvice(p.UnfitColumns)))
 	}
 	if p.Unmatched > 0 {
-		all = append(all, Warningf(WarnSkippedEvents,
+		all = append(all, notice.New(notice.SkippedEvents,
 			"view %s: where failed for %d of the events, which were skipped; correct the definition, or delete those events "+
 				"and run \"gesta views rebuild %[1]s\" to count again", name, p.Unmatched))
 	}
 	if p.HasUnknownVersion {
-		all = append(all, Warningf(WarnUnmigratedEvents,
+		all = append(all, notice.New(notice.UnmigratedEvents,
 			"view %s has read a version of an event that its build does not declare, so rows may lack values; "+
 				"deploy a build that declares it", name))
 	}
@@ -105,7 +106,7 @@ func (t *table) warnings() (all []Warning) {
 	}
 	for i, x := range t.plan.expressions {
 		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
-			all = append(all, Warningf(WarnMissingField,
+			all = append(all, notice.New(notice.MissingField,
 				"view %s: %s reads a field that no retained event or state has (%.100s); check its spelling", name, x.Field(), x))
 		}
 	}
@@ -155,7 +156,7 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 			if err := t.indexingFailure(); err != nil {
 				all = append(all, health.Problem{Code: health.ViewStalled, Subject: t.def.Name, Cause: err.Error(), Transient: true})
 			}
-			if warnings := Messages(t.warnings()); len(warnings) > 0 && t.def.Serving {
+			if warnings := notice.Texts(t.warnings()); len(warnings) > 0 && t.def.Serving {
 				p := health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")}
 				if t.plan.withState {
 					p.Remedy = "check that the view's definition fits its state version, and that a build of that version " +
@@ -244,7 +245,7 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 		err = cmp.Or(err, r.tables.outcome.errorOf(view.Name))
 		if serving != nil {
 			ofStates := r.tables.stateWarnings(r.o.States, serving)
-			m.Warnings = slices.Concat(Messages(serving.warnings()), Messages(ofStates), chosen.notes())
+			m.Warnings = slices.Concat(notice.Texts(serving.warnings()), notice.Texts(ofStates), chosen.notes())
 		}
 		if serving != nil && len(serving.progress.Versions) > 0 {
 			version := serving.version()
@@ -298,7 +299,7 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource, measured
 	})
 	if source.text != "" { // the state and the lag concern only the log
 		m.Reason = cmp.Or(m.Reason, source.text)
-		m.Warnings = append(m.Warnings, differsFromTable(resource.PlainViewName(view.Name), source.text).Message)
+		m.Warnings = append(m.Warnings, differsFromTable(resource.PlainViewName(view.Name), source.text).Text)
 	}
 	for _, p := range reached {
 		end, err := r.o.Feed.End(ctx, p.Shard, true)

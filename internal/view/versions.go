@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -261,19 +262,19 @@ func (t *table) awaitsFoldCheck(states States) bool {
 const foldCheckReason = "a new handler is computing a sample of states"
 
 // stateWarnings describes why the rows of a serving table may not match the states of the application.
-func (s *tableSet) stateWarnings(states States, t *table) (all []Warning) {
+func (s *tableSet) stateWarnings(states States, t *table) (all []notice.Notice) {
 	if !t.plan.withState {
 		return nil
 	}
 	if conflict := s.versionConflict(states, t); conflict != "" {
-		all = append(all, Warningf(WarnMixedStateVersions, "view %s %s", t.def.plainName(), conflict))
+		all = append(all, notice.New(notice.MixedStateVersions, "view %s %s", t.def.plainName(), conflict))
 	}
 	// What one view has discovered about the snapshots applies to all that read them.
 	isStale := func(other *table) bool {
 		return other.progress.snapshotsDiffer() && other.plan.topic == t.plan.topic && other.version() == t.version()
 	}
 	if slices.ContainsFunc(s.all, isStale) {
-		all = append(all, Warningf(WarnStaleSnapshots, "view %s: %s; increase the state version", t.def.plainName(), t.staleness()))
+		all = append(all, notice.New(notice.StaleSnapshots, "view %s: %s; increase the state version", t.def.plainName(), t.staleness()))
 	}
 	return all
 }

@@ -10,6 +10,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -85,9 +86,10 @@ func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*ge
 	if err != nil {
 		return nil, err
 	}
+	warnings, codes := notice.Split(query.Warnings)
 	return &gestav1.StateResponse{
 		State: stateMessage(&o), Revision: o.Revision, Position: o.Position.String(),
-		Warnings: query.Warnings, WarningCodes: query.WarningCodes,
+		Warnings: warnings, WarningCodes: codes,
 	}, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -262,10 +263,8 @@ func (srv *Server) entityState(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	a := stateResponse{
-		Kind: req.Kind, Key: req.Key, Revision: o.Revision, State: stateOf(o.State),
-		Warnings: req.Warnings, WarningCodes: req.WarningCodes,
-	}
+	a := stateResponse{Kind: req.Kind, Key: req.Key, Revision: o.Revision, State: stateOf(o.State)}
+	a.Warnings, a.WarningCodes = notice.Split(req.Warnings)
 	if o.Position.Shard != 0 {
 		a.Position = o.Position.String()
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
@@ -76,7 +77,7 @@ func (s *statement) readsVersionBounds(t *view.Table) bool {
 	return s.readsVersionTimes(t) || t.HistoryOf != nil && (reads("_from") || reads("_to"))
 }
 
-func (x *execution) warnOnce(warnings ...view.Warning) {
+func (x *execution) warnOnce(warnings ...notice.Notice) {
 	for _, w := range warnings {
 		if !slices.Contains(x.pastWarnings, w) {
 			x.pastWarnings = append(x.pastWarnings, w)
@@ -87,7 +88,7 @@ func (x *execution) warnOnce(warnings ...view.Warning) {
 // warnUncovered adds the warning for a finding, unless that is nil.
 func (x *execution) warnUncovered(kind, name string, u *coverage.Uncovered) {
 	if u != nil {
-		x.warnOnce(view.Warning{Code: view.WarnPastNotCovered, Message: coveragelog.ExplainPast(kind+" "+name, u)})
+		x.warnOnce(notice.Notice{Code: notice.PastNotCovered, Text: coveragelog.ExplainPast(kind+" "+name, u)})
 	}
 }
 
@@ -163,12 +164,12 @@ func (x *execution) checkHistoryTable(t *view.Table) error {
 		needsNoLeader := x.stale || x.after != nil || x.running
 		switch {
 		case err != nil && needsNoLeader:
-			x.warnOnce(view.Warningf(view.WarnNoLeader,
+			x.warnOnce(notice.New(notice.NoLeader,
 				"the times of %s could not be checked for imports, because this node cannot read shard %d", t.Name, shard))
 		case err != nil:
 			return err
 		case u != nil:
-			x.warnOnce(view.Warningf(view.WarnPastNotCovered,
+			x.warnOnce(notice.New(notice.PastNotCovered,
 				"valid_from and valid_to of %s do not cover its whole past: %s", t.Name, coveragelog.Explain(u, true)))
 			return nil
 		}
@@ -194,7 +195,7 @@ func (x *execution) checkVersionTime(topic string, first, last time.Time) {
 	case u == nil:
 		return
 	case last.IsZero():
-		x.warnOnce(view.Warningf(view.WarnPastNotCovered, "a condition on the times or offsets of %s may select a time "+
+		x.warnOnce(notice.New(notice.PastNotCovered, "a condition on the times or offsets of %s may select a time "+
 			"at which %s; compare valid_from and valid_to directly with a time, or use at", t.Name, coveragelog.Explain(u, true)))
 	default:
 		x.warnUncovered("table", t.Name, u)

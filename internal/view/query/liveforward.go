@@ -7,6 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/view"
 )
@@ -41,7 +42,7 @@ func (q *request) runAfterForwarded(ctx context.Context, last *gestav1.QueryResp
 
 // prefersPeer reports whether a snapshot has a stalled view, so that another node may have a newer result.
 func (q *request) prefersPeer(snapshot *view.Snapshot) bool {
-	isStalled := func(w view.Warning) bool { return w.Code == view.WarnViewStalled }
+	isStalled := func(w notice.Notice) bool { return w.Code == notice.ViewStalled }
 	return q.repetition != nil && slices.ContainsFunc(snapshot.Warnings, isStalled)
 }
 

@@ -11,6 +11,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -252,7 +253,7 @@ func (x *execution) checkVersions() error {
 			return err
 		}
 		if failed {
-			x.pastWarnings = append(x.pastWarnings, view.Warningf(view.WarnRowErrors,
+			x.pastWarnings = append(x.pastWarnings, notice.New(notice.RowErrors,
 				"view %s: past rows lack a value that could not be computed or has been erased; see the column _error", t.HistoryOf.Name))
 		}
 	}

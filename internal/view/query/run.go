@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -37,7 +38,7 @@ type execution struct {
 	events    eventSource
 	// past is the position that at has in the shards of the views, and pastWarnings describes the past that is read.
 	past         position.List
-	pastWarnings []view.Warning
+	pastWarnings []notice.Notice
 
 	turnStart time.Time
 	busy      time.Duration
@@ -91,10 +92,7 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err := x.checkStrict(warnings); err != nil {
 		return err
 	}
-	for _, w := range warnings {
-		last.Warnings = append(last.Warnings, w.Message)
-		last.WarningCodes = append(last.WarningCodes, string(w.Code))
-	}
+	last.Warnings, last.WarningCodes = notice.Split(warnings)
 	// Sending has no time limit, so a client that stops reading must not keep anything that other queries wait for.
 	x.release()
 	x.endLong()
@@ -287,24 +285,24 @@ func (x *execution) position() position.List {
 	return slices.CompactFunc(all, func(a, b position.Position) bool { return a.Shard == b.Shard })
 }
 
-func (x *execution) warnings() (warnings []view.Warning) {
+func (x *execution) warnings() (warnings []notice.Notice) {
 	if x.snapshot != nil {
 		warnings = slices.Clip(x.snapshot.Warnings)
 	}
 	if x.at != nil { // the errors of the current rows do not concern it
-		warnings = slices.DeleteFunc(slices.Clone(warnings), func(w view.Warning) bool { return w.Code == view.WarnRowErrors })
+		warnings = slices.DeleteFunc(slices.Clone(warnings), func(w notice.Notice) bool { return w.Code == notice.RowErrors })
 	}
 	warnings = append(warnings, x.pastWarnings...)
 	if kind := x.conn.Mismatch(); kind != "" {
 		example := map[string]string{"timestamp": "'2026-03-01T09:00:00Z'", "decimal": "'12.50'"}[kind]
-		warnings = append(warnings, view.Warningf(view.WarnMismatchedComparison,
+		warnings = append(warnings, notice.New(notice.MismatchedComparison,
 			"a %s was compared with a value that is not one, so the result may be wrong; write the value like %s", kind, example))
 	}
 	if reason := x.conn.Misread(); reason != "" {
-		warnings = append(warnings, view.Warning{Code: view.WarnMisreadExpression, Message: reason})
+		warnings = append(warnings, notice.Notice{Code: notice.MisreadExpression, Text: reason})
 	}
 	if x.conn.NonNumeric() {
-		warnings = append(warnings, view.Warningf(view.WarnNonNumericOperand,
+		warnings = append(warnings, notice.New(notice.NonNumericOperand,
 			"decimal arithmetic used a value that is not a number, which counts as its leading digits or as 0"))
 	}
 	warnings = append(warnings, x.statement.warnings...)

@@ -8,10 +8,10 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/view"
 )
 
 // maxOpenReads limits the reads that a query has open, because their buffers are not part of SQLite's memory.
@@ -46,13 +46,13 @@ type failures struct {
 
 func (f *failures) add(cause string) { f.count, f.first = f.count+1, cmp.Or(f.first, cause) }
 
-func (s *eventSource) warnings() (warnings []view.Warning) {
+func (s *eventSource) warnings() (warnings []notice.Notice) {
 	if f := s.unmigrated; f.count > 0 {
-		warnings = append(warnings, view.Warningf(view.WarnUnmigratedEvents,
+		warnings = append(warnings, notice.New(notice.UnmigratedEvents,
 			"events that could not be migrated appear as stored (%d); the first: %s", f.count, f.first))
 	}
 	if f := s.unconverted; f.count > 0 {
-		warnings = append(warnings, view.Warningf(view.WarnUnconvertedData,
+		warnings = append(warnings, notice.New(notice.UnconvertedData,
 			"data that could not be converted to JSON is NULL (%d); the first: %s", f.count, f.first))
 	}
 	return warnings

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
@@ -35,16 +35,16 @@ func (x *execution) describeWithSource(name string) ([]typing.TableColumn, error
 // addDifferences records how the statement may differ from a source database.
 func (s *statement) addDifferences(edited *typing.Statement) {
 	for _, message := range edited.Differences {
-		s.warn(view.WarnSourceType, message)
+		s.warn(notice.SourceType, message)
 	}
 	s.checks = edited.Checks
 	s.selectsAnyVersionTime = edited.SelectsAnyVersionTime
 }
 
 // failedChecks returns the warnings about the values that the statement has compared with captured columns.
-func (x *execution) failedChecks() (warnings []view.Warning) {
+func (x *execution) failedChecks() (warnings []notice.Notice) {
 	for i, message := range x.statement.checks {
-		w := view.Warning{Code: view.WarnSourceType, Message: message}
+		w := notice.Notice{Code: notice.SourceType, Text: message}
 		if x.conn.FailedCheck(i) && !slices.Contains(x.statement.warnings, w) && !slices.Contains(warnings, w) {
 			warnings = append(warnings, w)
 		}

@@ -12,6 +12,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -53,7 +54,7 @@ type statement struct {
 	countsByType bool
 	// computed reports for each column whether it may have computed decimals.
 	computed []bool
-	warnings []view.Warning
+	warnings []notice.Notice
 	// untypedColumns lists the columns without a type, with what sql assumes about their values.
 	untypedColumns []viewColumn
 	// sourceTypes is what sql assumes about the captured views, and checks is typing.Statement.Checks.
@@ -106,8 +107,8 @@ func appendSignature(b []byte, params []*gestav1.Parameter) []byte {
 	return b
 }
 
-func (s *statement) warn(code view.WarningCode, message string) {
-	s.warnings = append(s.warnings, view.Warning{Code: code, Message: strings.ToValidUTF8(message, "\uFFFD")})
+func (s *statement) warn(code notice.Code, message string) {
+	s.warnings = append(s.warnings, notice.Notice{Code: code, Text: strings.ToValidUTF8(message, "\uFFFD")})
 }
 
 // addAccess records an access to anything but a view.

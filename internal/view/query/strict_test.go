@@ -3,9 +3,10 @@ package query
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/base/notice"
 )
 
 func TestEveryWarningHasAStrictOutcome(t *testing.T) {
@@ -19,11 +20,12 @@ func TestEveryWarningHasAStrictOutcome(t *testing.T) {
 		"local_time": false, "unindexed_join": false, "untyped_statement": false, "source_type": false,
 		"suspicious_comparison": false,
 	}
-	source, err := os.ReadFile("../warning.go")
+	source, err := os.ReadFile("../../base/notice/codes.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	declared := regexp.MustCompile(`WarningCode = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
+	ofQueries, _, _ := strings.Cut(string(source), "erasure receipt")
+	declared := regexp.MustCompile(`Code = "(\w+)"`).FindAllStringSubmatch(ofQueries, -1)
 	if len(declared) != len(fails) {
 		t.Errorf("%d codes are declared, but %d have an outcome", len(declared), len(fails))
 	}
@@ -32,7 +34,7 @@ func TestEveryWarningHasAStrictOutcome(t *testing.T) {
 		want, known := fails[code]
 		for _, strict := range []bool{false, true} {
 			x := &execution{request: &request{strict: strict}}
-			err := x.checkStrict([]view.Warning{{Code: view.WarningCode(code)}})
+			err := x.checkStrict([]notice.Notice{{Code: notice.Code(code)}})
 			if !known || (err != nil) != (want && strict) {
 				t.Errorf("%s, strict %v: got %v, want a failure: %v (listed: %v)", code, strict, err, want && strict, known)
 			}

@@ -4,14 +4,14 @@ import (
 	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // suspiciousComparisons returns the warnings about comparisons that depend on the values that the statement has read.
-func (x *execution) suspiciousComparisons() (warnings []view.Warning) {
+func (x *execution) suspiciousComparisons() (warnings []notice.Notice) {
 	warn := func(message string) {
-		warnings = append(warnings, view.Warning{Code: view.WarnSuspiciousComparison, Message: message})
+		warnings = append(warnings, notice.Notice{Code: notice.SuspiciousComparison, Text: message})
 	}
 	found := x.conn.FoundNotations()
 	if found&sqlite.AsNumber != 0 {

@@ -11,6 +11,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/typing"
@@ -66,7 +67,7 @@ func (x *execution) addTypes() error {
 	case x.typed:
 		return errInvalid("the types of the statement cannot be inferred, because %v; simplify it, or run it without typed", err)
 	}
-	s.warn(view.WarnUntypedStatement, fmt.Sprintf("the types of the statement could not be inferred, because %v, "+
+	s.warn(notice.UntypedStatement, fmt.Sprintf("the types of the statement could not be inferred, because %v, "+
 		"so expressions on decimals, timestamps and captured columns may be wrong; simplify it", err))
 	return nil
 }
@@ -100,37 +101,37 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 	}
 	s.addDifferences(edited)
 	for _, reason := range edited.Misread {
-		s.warn(view.WarnMisreadExpression, reason)
+		s.warn(notice.MisreadExpression, reason)
 	}
 	for _, reason := range edited.Suspicious {
-		s.warn(view.WarnSuspiciousComparison, reason)
+		s.warn(notice.SuspiciousComparison, reason)
 	}
 	s.needsEventTime = edited.ComparesEventTime && !edited.TestsEventTime
 	if edited.ComparesDateWithNumber {
-		s.warn(view.WarnMisreadExpression, "cast(x as date) returns a date such as '2026-03-01', but is compared with a "+
+		s.warn(notice.MisreadExpression, "cast(x as date) returns a date such as '2026-03-01', but is compared with a "+
 			"number; compare it with a date, or write cast(x as integer) for the year")
 	}
 	if edited.InexactRange {
-		s.warn(view.WarnMisreadExpression, "a RANGE frame over a decimal may be inexact, because its offset is computed "+
+		s.warn(notice.MisreadExpression, "a RANGE frame over a decimal may be inexact, because its offset is computed "+
 			"in floating point; write the offset as a literal or a parameter with at most 18 digits")
 	}
 	if edited.LocalTime {
-		s.warn(view.WarnLocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")
+		s.warn(notice.LocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")
 	}
 	if edited.MixesZones {
-		s.warn(view.WarnLocalTime, "the local time from at_zone is compared with a timestamp as if it were in UTC; "+
+		s.warn(notice.LocalTime, "the local time from at_zone is compared with a timestamp as if it were in UTC; "+
 			"compare the timestamps without at_zone, or convert both")
 	}
 	if edited.SubtractsYears {
-		s.warn(view.WarnNonNumericOperand, "the difference of two dates is that of their years; "+
+		s.warn(notice.NonNumericOperand, "the difference of two dates is that of their years; "+
 			"for days, use julianday(a) - julianday(b), or the option typed")
 	}
 	if edited.ComparesList {
-		s.warn(view.WarnMismatchedComparison, "in (?) compares with a list parameter as a single JSON value; "+
+		s.warn(notice.MismatchedComparison, "in (?) compares with a list parameter as a single JSON value; "+
 			"write in (select value from json_each(?)) for its items, or = ? for the whole list")
 	}
 	if edited.ScansKeys {
-		s.warn(view.WarnUnindexedJoin, "a join of events.key to an integer column cannot look up the stream; "+
+		s.warn(notice.UnindexedJoin, "a join of events.key to an integer column cannot look up the stream; "+
 			"write key = cast(x as text)")
 	}
 	return nil
