@@ -1,6 +1,7 @@
 """Tests unique constraints on a real node."""
 
 import threading
+import time
 
 import pytest
 from gestadb import Command, GestaError, Rejected
@@ -29,7 +30,10 @@ def test_unique_values(db, name):
         assert db.state(counters, "b").state.total == 1
         assert db.constraint(name).state == "valid"
         db.apply(f"{{kind: unique, name: {name}, topic: {name}, value: state.total > 0}}")
-        status = db.constraint(name)
+        deadline = time.monotonic() + TIMEOUT
+        while (status := db.constraint(name)).state == "building":  # apply waits only for the first entity
+            assert time.monotonic() < deadline
+            time.sleep(0.02)
         assert (status.state, status.checked_entities, status.duplicates) == ("violated", 2, (("a", "b"),))
         for unknown, code in ("missing", "not_found"), ("", "invalid"):
             with pytest.raises(GestaError) as failed:

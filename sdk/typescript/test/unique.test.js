@@ -7,7 +7,7 @@ import { entity } from "gestadb";
 import { server } from "gestadb/testing";
 import { z } from "zod";
 
-import { memoryLogger, timeoutMs } from "./support.js";
+import { eventually, memoryLogger, timeoutMs } from "./support.js";
 
 const address = z.object({ email: z.string() });
 const users = entity({
@@ -34,6 +34,7 @@ test("a duplicate is rejected until its value is released", async (t) => {
 
   assert.equal((await db.constraint("email")).state, "valid");
   await db.apply("{kind: unique, name: email, topic: user, value: has(state.email)}");
+  await eventually(async () => (await db.constraint("email")).state !== "building"); // apply waits only for the first entity
   const { state, checkedEntities, duplicates } = await db.constraint("email");
   assert.deepEqual([state, checkedEntities, duplicates], ["violated", 2, [["a", "b"]]]);
   await assert.rejects(db.constraint("missing"), { code: "not_found" });
