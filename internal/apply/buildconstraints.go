@@ -89,6 +89,9 @@ func (p *buildPlan) withdrawConstraints(ctx context.Context, all []obstacle) (li
 			lines = append(lines, o.subject+" remains applied ("+errs.As(err).Message+"); see gesta unique describe "+name)
 			continue
 		}
+		if err := p.unlockTopic(ctx, o.failing); err != nil {
+			lines = append(lines, "topic "+topicOf(o.failing)+" keeps writers: handler ("+errs.As(err).Message+")")
+		}
 		line := o.subject + " was withdrawn; edit its expressions, or correct the entities that fail"
 		if len(o.failedKeys) > 0 {
 			line += ", such as " + strings.Join(o.failedKeys[:min(len(o.failedKeys), maxFailedKeys)], ", ")

@@ -40,6 +40,8 @@ type buildPlan struct {
 	*Builds
 	buildRequest
 	version uint64
+	// isReconnecting is set if the process has started before, even if detectNewCluster has cleared resumed.
+	isReconnecting bool
 
 	hello       *entity.Hello
 	definitions map[string][]resource.Resource // the cache of definitionsOf
@@ -47,8 +49,12 @@ type buildPlan struct {
 	files, resources []*resource.Declaration
 	// exempt holds those of files for which the caller needs no permission.
 	exempt []*resource.Declaration
-	// changed holds those of resources that are not stored yet.
+	// changed holds those of resources that are not stored yet, and the topics to lock.
 	changed []*resource.Declaration
+	// skipped holds those of files that a later definition has replaced.
+	skipped []*earlierDefinition
+	// locked holds the topics that get `writers: handler` because of a constraint.
+	locked []string
 	// abandoned holds the names of the constraints to delete; see findAbandoned.
 	abandoned   []string
 	records     []resource.Item // the changed records of types
@@ -67,12 +73,15 @@ type buildPlan struct {
 func (p *buildPlan) prepare(ctx context.Context) error {
 	steps := []func(context.Context) error{
 		p.read,
+		p.detectNewCluster,
 		p.authorizeDeclaration,
 		p.checkCluster,
 		p.checkTypes,
 		p.completeResources,
 		p.authorizeStored,
 		p.selectChanges,
+		p.lockConstrainedTopics,
+		p.reportSkipped,
 		p.findAbandoned,
 		p.reportLostResources,
 		p.checkFindings,
@@ -283,6 +292,7 @@ func (p *buildPlan) validateChanges(ctx context.Context) (err error) {
 		return err
 	}
 	p.validated.changeSet.Service = p.hello.Service
+	p.recordLocks(p.validated.changeSet.Items)
 	p.validated.changeSet.Items = append(p.validated.changeSet.Items, adopted...)
 	for _, c := range p.validated.changes {
 		for _, note := range c.result.Notes {

@@ -140,7 +140,7 @@ func (p *buildPlan) reserveTopic(d *resource.Declaration) (*resource.Declaration
 	if p.kind(d.Name) == nil || d.HasField("writers") || d.IsExternal() || mayHaveWriters {
 		return d, nil
 	}
-	return resource.EditSpec(d, func(t *resource.Topic) { t.Writers = resource.WritersHandler })
+	return withWriters(d, resource.WritersHandler)
 }
 
 // missingTopics returns a topic for each of the build's kinds that would otherwise have none.

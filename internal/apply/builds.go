@@ -34,6 +34,8 @@ type Cluster interface {
 	ShardsOf(topic string) []uint32
 	// DroppedTopics returns the deleted topics whose events have not been removed yet.
 	DroppedTopics() map[string][]uint32
+	// WasDropped reports whether a topic was deleted with its events, and has not been recreated.
+	WasDropped(topic string) bool
 	CheckFeatureLevel(level uint32, what string) error
 	RebuildView(ctx context.Context, name string) error
 	ConfirmConstraint(ctx context.Context, name string, change uint64) error
@@ -113,7 +115,7 @@ func (b *Builds) start(
 	ctx context.Context, q *gestav1.StartBuildRequest, send func(*gestav1.StartBuildResponse) error,
 ) error {
 	p, err := b.attemptAfterScans(ctx, buildRequest{declaration: q.GetDeclaration(), resumed: q.Resumed}, send)
-	if isRefusal(err) && q.Resumed == nil {
+	if isRefusal(err) && p.resumed == nil {
 		return p.explainRefusal(err)
 	}
 	if err != nil {

@@ -23,23 +23,30 @@ type earlierDefinition struct {
 }
 
 // selectChanges finds the resources to store, and removes the replaced definitions from the plan.
-func (p *buildPlan) selectChanges(ctx context.Context) error {
+func (p *buildPlan) selectChanges(context.Context) error {
 	var used []*resource.Declaration
-	var skipped []*earlierDefinition
 	for _, d := range p.resources {
 		r, exists := p.server.store.Resource(d.Kind, d.Name)
 		if exists && bytes.Equal(r.Version().Spec, d.Spec) {
 			used = append(used, d)
 		} else if old := p.findReplaced(d); old != nil {
-			skipped = append(skipped, old)
+			p.skipped = append(p.skipped, old)
 		} else {
 			used = append(used, d)
 			p.changed = append(p.changed, d)
 		}
 	}
 	p.resources = used
-	for _, old := range skipped {
-		p.notices = append(p.notices, p.describeSkipped(ctx, old))
+	return nil
+}
+
+// reportSkipped adds a finding for each replaced definition, unless the lock of its topic happens to restore it.
+func (p *buildPlan) reportSkipped(ctx context.Context) error {
+	for _, old := range p.skipped {
+		restores := func(d *resource.Declaration) bool { return isTopic(old.Name)(d) && bytes.Equal(d.Spec, old.Spec) }
+		if !slices.ContainsFunc(p.changed, restores) {
+			p.notices = append(p.notices, p.describeSkipped(ctx, old))
+		}
 	}
 	return nil
 }
@@ -168,27 +175,8 @@ func (p *buildPlan) reportLostResources(ctx context.Context) error {
 	}
 	for _, d := range slices.DeleteFunc(restart.changed, isView) {
 		p.note(fmt.Sprintf("service %s is running without its definition of %s, which was deleted, or was lost when "+
-			"the cluster was restored or replaced; to apply it again, %s",
-			p.hello.Service, describeResource(d.Kind, d.Name), p.lostResourceRemedy(d)))
+			"the cluster was restored; to apply it again, restart the process",
+			p.hello.Service, describeResource(d.Kind, d.Name)))
 	}
 	return nil
-}
-
-// lostResourceRemedy describes how to restore a resource. The running handler recreates a lost topic that accepts all
-// writers. A restart does not lock them out, and would therefore be refused for a constraint on that topic.
-func (p *buildPlan) lostResourceRemedy(d *resource.Declaration) string {
-	var reserved string
-	switch body := d.Body.(type) {
-	case *resource.Unique:
-		reserved = body.Topic
-	case *resource.Topic:
-		if body.Writers == resource.WritersHandler {
-			reserved = d.Name
-		}
-	}
-	stored := overlay{store: p.server.store}
-	if reserved == "" || stored.topicSpec(reserved).Writers == resource.WritersHandler {
-		return "restart the process"
-	}
-	return "first run gesta apply on a topic resource for " + reserved + " with writers: handler, then restart the process"
 }

@@ -136,7 +136,7 @@ func (w *buildWait) handlers() (all []obstacle) {
 	}
 	for _, k := range p.kinds() {
 		d := p.Runtime.Deployment(k.Name)
-		awaitsRefold := p.Refold && p.resumed == nil && d.LastAttach == w.lastAttach[k.Name]
+		awaitsRefold := p.Refold && !p.isReconnecting && d.LastAttach == w.lastAttach[k.Name]
 		isMissing := !slices.Contains(d.StateVersions, k.StateVersion)
 		if awaitsRefold || isMissing {
 			all = append(all, obstacle{

@@ -64,10 +64,16 @@ func (es *entityService) attach(ctx context.Context, hello *entity.Hello, h enti
 	return a, err
 }
 
-// admitProcess prepares the cluster for a new process, unless another service already serves one of its kinds.
+// admitProcess prepares the cluster for a new process, unless another service already serves one of its kinds, or its
+// start is not applied yet.
 func (es *entityService) admitProcess(ctx context.Context, hello *entity.Hello) error {
 	if err := es.router.checkService(ctx, hello); err != nil {
 		return err
+	}
+	if hello.Started && es.starter != nil {
+		if err := es.starter.AdmitHandler(ctx, hello); err != nil {
+			return err
+		}
 	}
 	kinds := hello.ActionKinds()
 	if len(kinds) == 0 {

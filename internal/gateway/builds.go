@@ -15,6 +15,8 @@ type BuildStarter interface {
 	gestav1.BuildsServer
 	// Start serves StartBuild. It ends only with an error.
 	Start(ctx context.Context, q *gestav1.StartBuildRequest, send func(*gestav1.StartBuildResponse) error) error
+	// AdmitHandler returns the reason why the handler of a started build cannot attach yet.
+	AdmitHandler(ctx context.Context, h *entity.Hello) error
 }
 
 // SetBuildStarter enables the Builds service. Call it before the first request arrives.

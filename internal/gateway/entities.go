@@ -100,6 +100,8 @@ type entityService struct {
 
 	checkPast func(ctx context.Context, kind, key string, t time.Time) (string, error) // may be nil
 
+	starter BuildStarter // nil if this node cannot start builds
+
 	enableActions func(ctx context.Context, kinds []string) error // may be nil
 	// enableTransactions holds EntityOptions.EnableTransactions until that has succeeded.
 	enableTransactions atomic.Pointer[func(ctx context.Context) error]

@@ -80,7 +80,6 @@ type Gateway struct {
 	tracer        Tracer // may be nil
 	identity      Identity
 	admin         admin.Servers
-	starter       BuildStarter // may be nil
 	listener      *Listener
 
 	clusterReady func() (bool, []string) // may be nil

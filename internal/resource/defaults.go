@@ -89,6 +89,7 @@ const consumersConcurrency, maxConcurrency = 1000, 256
 
 // The values of Order, OnError and Writers.
 const (
+	WritersAny       = "any"
 	WritersHandler   = "handler"
 	OrderStrict      = "strict"
 	OnErrorPark      = "park"

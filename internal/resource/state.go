@@ -54,6 +54,9 @@ type Version struct {
 	Service string `json:"service,omitempty"`
 	// Pending is empty unless the version can be withdrawn.
 	Pending Pending `json:"pending,omitempty"`
+	// Locks is set if a start has locked the topic for a constraint in the same change. Release 0.6 ignores it, so it
+	// must never affect whether a command is accepted.
+	Locks bool `json:"locks,omitempty"`
 	// Spec is the Declaration's Spec. Parse decodes it.
 	Spec json.RawMessage `json:"spec"`
 }
@@ -144,6 +147,8 @@ type Item struct {
 	Paused bool `json:"paused,omitempty"`
 	// Started sets Resource.Started, as ChangeSet.Service does. It is for the rebuild of such a subscription.
 	Started bool `json:"started,omitempty"`
+	// Locks sets Version.Locks.
+	Locks bool `json:"locks,omitempty"`
 	// Recreate restarts the resource with a new ID, because its checkpoints do not apply to the new definition.
 	Recreate bool `json:"anew,omitempty"`
 	// SkipGracePeriod skips the grace period of a topic's retention policy.

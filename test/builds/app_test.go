@@ -205,13 +205,19 @@ func (p *process) finish() {
 
 func (p *process) attach() {
 	p.t.Helper()
+	must(p.t, p.tryAttach(p.call != nil))
+}
+
+func (p *process) tryAttach(started bool) error {
+	p.t.Helper()
 	stream, err := gestav1.NewRuntimeClient(p.conn).Attach(p.ctx)
 	must(p.t, err)
 	d := p.declaration()
-	hello := &gestav1.Hello{Protocol: 1, Service: d.Service, Build: d.Build, Kinds: d.Kinds, Started: p.call != nil}
+	hello := &gestav1.Hello{Protocol: 1, Service: d.Service, Build: d.Build, Kinds: d.Kinds, Started: started}
 	must(p.t, stream.Send(&gestav1.HandlerFrame{Hello: hello}))
-	_, err = stream.Recv()
-	must(p.t, err)
+	if _, err = stream.Recv(); err != nil {
+		return err
+	}
 	go func() {
 		sessions := map[uint64]*gestav1.EntityState{}
 		for frame, err := stream.Recv(); err == nil; frame, err = stream.Recv() {
@@ -225,6 +231,7 @@ func (p *process) attach() {
 			}
 		}
 	}()
+	return nil
 }
 
 func (p *process) awaitReady() error {

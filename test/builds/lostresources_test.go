@@ -1,35 +1,101 @@
 package builds
 
 import (
+	"errors"
+	"slices"
+	"sync/atomic"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
+const mailSubscription = "{kind: subscription, name: mail, topic: user, from: start}"
+
 func TestResumeReportsLostResources(t *testing.T) {
 	onNode(t, func(t *testing.T, n *testcluster.Node) {
-		b := first(emailView, foldedEmail, "{kind: subscription, name: mail, topic: user, from: start}")
-		p := b.start(t, n).resume(n)
+		p := first(emailView, foldedEmail, mailSubscription).start(t, n).resume(n)
 		expectMessage(t, p.warnings, "")
 		apply(t, n, exactEmail) // a newer definition is not a loss
 		p = p.resume(n)
 		expectMessage(t, p.warnings, "")
 
-		empty := testcluster.StartNode(t, nodeOptions...)
-		p = p.resume(empty)
-		for _, name := range []string{"topic user", "unique email", "subscription mail"} {
-			expectMessage(t, p.warnings, "without its definition of "+name)
-		}
-		must(t, p.change("ann", "a"))
-		expectMessage(t, p.warnings, "a topic resource for user with writers: handler")
-		apply(t, empty, "{kind: topic, name: user, writers: handler}")
-		stop(p, empty)
-		p = b.start(t, empty).resume(empty)
-		expectMessage(t, p.warnings, "")
-		p.expectDuplicate("bob", "A")
-
 		older := testcluster.StartNode(t, nodeOptions...)
 		stop(first(exactEmail).start(t, older), older)
-		expectMessage(t, p.resume(older).warnings, "without its definition of unique email")
+		p = p.resume(older)
+		for _, name := range []string{"unique email", "subscription mail"} {
+			expectMessage(t, p.warnings, "without its definition of "+name)
+		}
+	})
+}
+
+func TestNewClusterGetsAFullStart(t *testing.T) {
+	for _, refold := range []bool{false, true} {
+		onNode(t, func(t *testing.T, n *testcluster.Node) {
+			b := first(emailView, foldedEmail, mailSubscription)
+			p := b.start(t, n)
+			empty := testcluster.NewNode(t, testcluster.DefaultConfig(t), nodeOptions...)
+			empty.Config.Refold = refold
+			empty.Start()
+			expectNoChange(t, empty, func() {
+				expectError(t, b.connect(t, empty).tryAttach(true), errs.Unavailable, "lacks the topics")
+			})
+			web := b.asWebTier().connect(t, empty)
+			must(t, web.apply(&p.tables))
+
+			p = p.resume(empty)
+			if len(p.warnings) != 1 {
+				t.Errorf("got the warnings %q, want one about the full start", p.warnings)
+			}
+			must(t, p.change("ann", "a"))
+			p.expectDuplicate("bob", "A")
+			p.expectRows(empty, fresh, "email:a")
+			if _, exists := empty.Host().Meta().Resource("subscription", "mail"); !exists {
+				t.Error("the subscription was not applied")
+			}
+			must(t, web.awaitReady())
+			expectNoChange(t, empty, func() { expectMessage(t, b.start(t, empty).warnings, "") })
+		})
+	}
+}
+
+func TestReconnectingHandlerWaitsForItsConstraint(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		var isLagging atomic.Bool
+		isLagging.Store(true)
+		lag := node.WithWorkerFault(func(_, activity string) error {
+			if isLagging.Load() && activity == "recording a schema change" {
+				return errors.New("injected")
+			}
+			return nil
+		})
+		empty := testcluster.StartNode(t, append(slices.Clone(nodeOptions), lag)...)
+		tables := first(exactEmail).start(t, n).tables
+		p := first(exactEmail).connect(t, empty)
+		expectError(t, p.apply(&tables), errs.Unavailable, "has not confirmed")
+		expectError(t, p.tryAttach(true), errs.Unavailable, "has not confirmed")
+		isLagging.Store(false)
+		empty.Await("the handler attaches", func() bool { return p.tryAttach(true) == nil })
+		must(t, p.change("ann", "a"))
+		p.expectDuplicate("bob", "a")
+	})
+}
+
+func TestResumeRespectsADeletedTopic(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		p := first(exactEmail, mailSubscription).start(t, n)
+		must(t, p.change("ann", "a"))
+		stop(p, n)
+		must(t, n.Client().DeleteResource(t.Context(), "subscription", "mail"))
+		n.Await("the topic is deleted", func() bool {
+			deleted, err := n.Client().DeleteTopicWithEvents(t.Context(), "user", false)
+			return err == nil && deleted.Done
+		})
+		expectNoChange(t, n, func() {
+			next := p.connect(t, n)
+			must(t, next.apply(&p.tables))
+			expectError(t, next.tryAttach(true), errs.NotFound, "was deleted")
+		})
 	})
 }

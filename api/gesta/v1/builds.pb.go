@@ -7,11 +7,12 @@
 package gestav1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -127,7 +128,7 @@ type StartBuildRequest struct {
 	// The build to start.
 	Declaration *BuildDeclaration `protobuf:"bytes,1,opt,name=declaration,proto3" json:"declaration,omitempty"`
 	// The `tables` of the previous call, if this process has already started and is reconnecting. Missing tables are then
-	// created again, and no other resource is changed.
+	// created again, and no other resource is changed, unless the cluster has never had the build's topics.
 	Resumed       *string `protobuf:"bytes,2,opt,name=resumed,proto3,oneof" json:"resumed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -145,7 +145,7 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 		return resource.Effect{}, err
 	}
 	version := resource.Version{Change: s.ResourceVersion, Time: a.Time, Actor: a.Actor, Service: a.Service, Spec: d.Spec}
-	version.Pending = pendingOf(d, a, known)
+	version.Pending, version.Locks = pendingOf(d, a, known), d.Locks
 	isStarted := d.Kind == resource.KindSubscription && (was.Started || d.Started || a.Service != "")
 	if !known {
 		created := resource.Resource{

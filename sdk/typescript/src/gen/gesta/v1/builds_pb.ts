@@ -93,7 +93,7 @@ export type StartBuildRequest = Message<"gesta.v1.StartBuildRequest"> & {
 
   /**
    * The `tables` of the previous call, if this process has already started and is reconnecting. Missing tables are then
-   * created again, and no other resource is changed.
+   * created again, and no other resource is changed, unless the cluster has never had the build's topics.
    *
    * @generated from field: optional string resumed = 2;
    */
