@@ -1,14 +1,20 @@
 package builds
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const mailSubscription = "{kind: subscription, name: mail, topic: user, from: start}"
@@ -97,5 +103,45 @@ func TestResumeRespectsADeletedTopic(t *testing.T) {
 			must(t, next.apply(&p.tables))
 			expectError(t, next.tryAttach(true), errs.NotFound, "was deleted")
 		})
+	})
+}
+
+// The commands already wait for a handler when the application reconnects, so they are the first that it decides.
+func TestResetUnderARunningApplicationAdmitsNoDuplicate(t *testing.T) {
+	onCluster(t, func(t *testing.T, empty *testcluster.Cluster) {
+		n := testcluster.StartNode(t, nodeOptions...)
+		var isReset atomic.Bool
+		app := newProgram(t, n.Addr(), usersV1, emailView, exactEmail)
+		app.options.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if isReset.Load() && addr == app.options.Addrs[0] {
+				addr = empty.Node("n2").Addr()
+			}
+			return testkit.Dialer(t)(ctx, addr)
+		}
+		db := app.start(t)
+		setEmail(t, db, "ann", "a")
+		n.Crash()
+
+		var accepted atomic.Int32
+		var callers sync.WaitGroup
+		for i := range 12 {
+			caller := empty.Nodes()[i%3].PinnedClient()
+			callers.Go(func() {
+				_, err := usersV1.Send(t.Context(), caller, fmt.Sprint(i), userV1{Email: "a"}, "")
+				if err == nil {
+					accepted.Add(1)
+				} else if client.RejectionOf(err) == nil {
+					t.Errorf("got %v, want success or a rejection", err)
+				}
+			})
+		}
+		isReset.Store(true)
+		callers.Wait()
+		if got := accepted.Load(); got != 1 {
+			t.Errorf("%d entities have the same address, want 1", got)
+		}
+		expectQuery(t, db, client.Query{SQL: "select count(*) from users"}, int64(1))
+		must(t, db.Close())
+		app.start(t)
 	})
 }
