@@ -1,20 +1,16 @@
 package retention
 
 import (
-	"fmt"
-
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// WarnStateRemains is the code of the warning about an erased event whose data an entity's state may contain.
-const WarnStateRemains = "state_not_erased"
-
-// warnOfState adds that warning to the receipt for an event of an entity.
+// warnOfState warns that an entity's state may contain the data of an erased event.
 func warnOfState(e *gestav1.Erasure) {
-	addWarnings(e, Warning{Code: WarnStateRemains, Text: fmt.Sprintf(
+	addWarnings(e, notice.New(notice.StateNotErased,
 		"the state of entity %s/%s, its later snapshots and views with with_state may still contain data of the erased "+
-			"event; if they do, erase the whole stream", e.GetTopic(), e.GetKey())})
+			"event; if they do, erase the whole stream", e.GetTopic(), e.GetKey()))
 }
 
 // hasSnapshot reports whether an erasure is of an individual event, and its stream has a snapshot. An entity's event

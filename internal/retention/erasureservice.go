@@ -13,6 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
@@ -106,7 +107,7 @@ type ErasureOptions struct {
 	// Dependents returns a function that lists what depends on a topic.
 	Dependents func(ctx context.Context) func(topic string) []Dependent
 	// SinkWarnings implements Erasures.SinkWarnings. It may be nil.
-	SinkWarnings func(topic string) []Warning
+	SinkWarnings func(topic string) []notice.Notice
 	// Lineage finds the copies in derived topics.
 	Lineage Lineage
 	// Removed returns the nodes that were removed from the cluster.

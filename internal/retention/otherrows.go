@@ -1,12 +1,13 @@
 package retention
 
-import gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+import (
+	"github.com/gesta-db/gesta/internal/base/notice"
 
-// WarnOtherRows is the code of the warning about a sink in which a tombstone can delete the rows of other streams.
-const WarnOtherRows = "sink_deletes_other_rows"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
 
 // SinkWarnings returns a warning for each sink in which a topic's tombstones can delete the rows of other streams.
-func (s *Erasures) SinkWarnings(topic string) []Warning {
+func (s *Erasures) SinkWarnings(topic string) []notice.Notice {
 	if s.o.SinkWarnings == nil {
 		return nil
 	}

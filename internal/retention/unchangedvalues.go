@@ -4,14 +4,12 @@ import (
 	"context"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
-// warnUnchangedValues is the code of the warning about values of a captured row that only an erased event may have.
-const warnUnchangedValues = "unchanged_values_lost"
-
 // unchangedValueWarnings returns the warnings for erasing single events of a row that is captured from PostgreSQL.
-func (l *Lineage) unchangedValueWarnings(ctx context.Context, e *eraseResult) []Warning {
+func (l *Lineage) unchangedValueWarnings(ctx context.Context, e *eraseResult) []notice.Notice {
 	if e.Event == "" || e.Key == "" {
 		return nil
 	}
@@ -22,7 +20,7 @@ func (l *Lineage) unchangedValueWarnings(ctx context.Context, e *eraseResult) []
 	if i < 0 {
 		return nil
 	}
-	return []Warning{{warnUnchangedValues, "PostgreSQL can omit unchanged large (TOAST) values from updates, so views and " +
+	return []notice.Notice{{Code: notice.UnchangedValuesLost, Text: "PostgreSQL can omit unchanged large (TOAST) values from updates, so views and " +
 		"rebuilt sinks lose any such value that only an erased event has; to capture the current rows again, " +
 		`run "gesta sources resync ` + tables[i].Source + `" after the erasure`}}
 }

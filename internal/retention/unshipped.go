@@ -2,21 +2,12 @@ package retention
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/notice"
 )
-
-// Warning is a gap that a receipt's state does not show.
-type Warning struct {
-	Code string `json:"code"`
-	Text string `json:"text"`
-}
-
-// WarnNotBackedUp is the code of the warning about a stalled backup that lacks a request.
-const WarnNotBackedUp = "request_not_backed_up"
 
 // lacks reports whether a restore from the backup may be unaware of a request that was made at the given time. Other
 // timelines may belong to copies of the cluster, so they count only for the requests that a restore has inherited, and
@@ -36,7 +27,7 @@ func (b *Backup) lacks(requested time.Time) bool {
 
 // unshipped describes the backups that lack a request. That is normal until the next upload, so only a stalled backup
 // causes a warning.
-func unshipped(backups []Backup, requested time.Time) (holders []Holder, warnings []Warning) {
+func unshipped(backups []Backup, requested time.Time) (holders []Holder, warnings []notice.Notice) {
 	for i := range backups {
 		b := &backups[i]
 		switch {
@@ -62,17 +53,17 @@ func noteUnshipped(e *gestav1.Erasure, backups []Backup, requested time.Time) {
 	addWarnings(e, warnings...)
 }
 
-func (b *Backup) stalledWarning() Warning {
+func (b *Backup) stalledWarning() notice.Notice {
 	lacks := "lacks"
 	if b.Err != nil {
 		lacks = "may lack"
 	}
-	return Warning{WarnNotBackedUp, fmt.Sprintf("backup %s is %s and %s this request, so a restore could bring "+
-		`the erased data back; see "gesta backup status"`, b.Name, b.Stalled, lacks)}
+	return notice.New(notice.RequestNotBackedUp, "backup %s is %s and %s this request, so a restore could bring "+
+		`the erased data back; see "gesta backup status"`, b.Name, b.Stalled, lacks)
 }
 
 // Unshipped describes the backups that lack a request that was made at the given time.
-func (s *Erasures) Unshipped(ctx context.Context, requested time.Time) ([]Holder, []Warning) {
+func (s *Erasures) Unshipped(ctx context.Context, requested time.Time) ([]Holder, []notice.Notice) {
 	if s.o.Backups == nil {
 		return nil, nil
 	}
@@ -96,9 +87,9 @@ func (s *Erasures) warnOfStalledBackups(ctx context.Context, receipts []*gestav1
 	}
 }
 
-func addWarnings(e *gestav1.Erasure, warnings ...Warning) {
+func addWarnings(e *gestav1.Erasure, warnings ...notice.Notice) {
 	for _, w := range warnings {
 		e.Warnings = append(e.Warnings, w.Text)
-		e.WarningCodes = append(e.WarningCodes, w.Code)
+		e.WarningCodes = append(e.WarningCodes, string(w.Code))
 	}
 }

@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/backup/restore"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/base/notice"
 )
+
+const notBackedUp = string(notice.RequestNotBackedUp)
 
 func TestUploadsOfACopyDoNotShipARequest(t *testing.T) {
 	withOwners(t, func(w *testEnv, s *server) {
@@ -16,8 +18,8 @@ func TestUploadsOfACopyDoNotShipARequest(t *testing.T) {
 		s.eraseOwner("ann")
 		staging.putBy("orders", "a", "bob")
 		staging.finish()
-		if codes := s.ownerReceipt("ann").WarningCodes; !slices.Contains(codes, retention.WarnNotBackedUp) {
-			w.t.Errorf("the receipt has the warnings %q, want %s", codes, retention.WarnNotBackedUp)
+		if codes := s.ownerReceipt("ann").WarningCodes; !slices.Contains(codes, notBackedUp) {
+			w.t.Errorf("the receipt has the warnings %q, want %s", codes, notBackedUp)
 		}
 	})
 }
@@ -29,8 +31,8 @@ func TestRequestThatOnlyChangesTheCauseNeedsAnUpload(t *testing.T) {
 		s.eraseOwner("ann") // sets a deadline for the deletion
 		w.must(s.PauseBackup(w.t.Context(), ""))
 		advanceTime(settleTime)
-		if codes := s.eraseLater("orders", "a").WarningCodes; !slices.Contains(codes, retention.WarnNotBackedUp) {
-			w.t.Errorf("the response has the warnings %q, want %s", codes, retention.WarnNotBackedUp)
+		if codes := s.eraseLater("orders", "a").WarningCodes; !slices.Contains(codes, notBackedUp) {
+			w.t.Errorf("the response has the warnings %q, want %s", codes, notBackedUp)
 		}
 	})
 }
@@ -44,8 +46,8 @@ func TestUploadsOfTheOriginalShipOnlyInheritedRequests(t *testing.T) {
 		s.finish()
 		for owner, want := range map[string]bool{"inherited": false, "new": true} {
 			codes := r.ownerReceipt(owner).WarningCodes
-			if slices.Contains(codes, retention.WarnNotBackedUp) != want {
-				w.t.Errorf("the %s request has the warnings %q; want %s: %t", owner, codes, retention.WarnNotBackedUp, want)
+			if slices.Contains(codes, notBackedUp) != want {
+				w.t.Errorf("the %s request has the warnings %q; want %s: %t", owner, codes, notBackedUp, want)
 			}
 		}
 	})

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
 // SinkWarnings implements the field of retention.ErasureOptions.
-func (f *Finder) SinkWarnings(topic string) (all []retention.Warning) {
+func (f *Finder) SinkWarnings(topic string) (all []notice.Notice) {
 	subscriptions, version, _ := f.meta.Resources(resource.KindSubscription)
 	warnings := f.sinkWarnings.get(subscriptions, version)
 	if len(warnings) == 0 {
@@ -19,7 +19,7 @@ func (f *Finder) SinkWarnings(topic string) (all []retention.Warning) {
 	topics := f.reachedByTombstones(topic)
 	for _, w := range warnings {
 		if slices.ContainsFunc(topics, w.spec.Reads) {
-			all = append(all, retention.Warning{Code: retention.WarnOtherRows, Text: w.text})
+			all = append(all, notice.Notice{Code: notice.SinkDeletesOtherRows, Text: w.text})
 		}
 	}
 	return all

@@ -13,6 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 )
@@ -26,7 +27,8 @@ var states = []string{retention.StateRequested, retention.StateRemoved, retentio
 // report is a receipt or a preview under construction.
 type report struct {
 	*gestav1.OwnerErasure
-	holders []retention.Holder
+	holders  []retention.Holder
+	warnings []notice.Notice
 }
 
 // limitState makes the report's state no more advanced than that of a part.
@@ -62,6 +64,7 @@ func (p *report) message() *gestav1.OwnerErasure {
 	for _, h := range p.holders {
 		p.Holders = append(p.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
 	}
+	p.Warnings, p.WarningCodes = notice.Split(p.warnings)
 	return p.OwnerErasure
 }
 
@@ -77,11 +80,11 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 		p.Caller = &gestav1.Caller{Subject: r.Request.Subject}
 	}
 	for _, text := range r.Request.Warnings {
-		p.warn(warnRestore, "%s", text)
+		p.warn(notice.RestoreProblem, "%s", text)
 	}
 	err := s.addParts(ctx, p, r)
 	if err != nil {
-		p.warn(warnIncomplete, "the receipt is incomplete: %v", err)
+		p.warn(notice.ReceiptIncomplete, "the receipt is incomplete: %v", err)
 	}
 	p.addRecorded(r.Holders)
 	s.addUnnotified(ctx, p, r)
@@ -113,9 +116,7 @@ func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
 	p.addRecorded(r.Request.Copies)
 	holders, warnings := s.Erasures.Unshipped(ctx, r.Request.Time)
 	p.holders = addHolders(p.holders, holders...)
-	for _, w := range warnings {
-		p.warn(w.Code, "%s", w.Text)
-	}
+	p.addWarnings(warnings...)
 	for _, name := range r.Stalled {
 		if _, exists := s.Meta.Resource(resource.KindSubscription, name); !exists {
 			const reason = "was stalled during the erasure, and no longer exists; unless it caught up, delete the data manually"
@@ -138,7 +139,7 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 		}
 		if lost && r.Request.Finished {
 			p.MustRepeat = true
-			p.warn(warnUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
+			p.warn(notice.ErasureUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
 		}
 	}
 	copies := r.Copies

@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
@@ -42,8 +43,8 @@ type Eraser interface {
 	Deletions(ctx context.Context, topic string) (retention.Deletions, error)
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
 	UpdatedViews(ctx context.Context, topic string, views []string, marks map[uint32]retention.RemovalMark) []string
-	SinkWarnings(topic string) []retention.Warning
-	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
+	SinkWarnings(topic string) []notice.Notice
+	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []notice.Notice)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
 	RescheduleCopies(ctx context.Context, topic string, keys []string) []retention.Holder
 	HasExternalSource(topic string) bool

@@ -5,39 +5,29 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/retention"
 )
 
-// The codes of a receipt's warnings, besides those of package retention.
-const (
-	warnUnowned      = "stream_without_owner"
-	warnIneffective  = "expression_without_owner"
-	warnMismatch     = "expression_mismatch"
-	warnUnknownOwner = "owner_unknown"
-	warnUnsearched   = "events_not_searched"
-	warnMissingTopic = "topic_missing"
-	warnUndone       = "erasure_undone"
-	warnRestore      = "restore_problem"
-	warnIncomplete   = "receipt_incomplete"
-)
+// warn adds a warning with a formatted text.
+func (p *report) warn(code notice.Code, format string, args ...any) {
+	p.addWarnings(notice.New(code, format, args...))
+}
 
-// warn adds a warning, unless the report has it.
-func (p *report) warn(code, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	if !slices.Contains(p.Warnings, text) {
-		p.Warnings = append(p.Warnings, text)
-		p.WarningCodes = append(p.WarningCodes, code)
+// addWarnings adds the warnings that the report lacks.
+func (p *report) addWarnings(warnings ...notice.Notice) {
+	for _, w := range warnings {
+		if !slices.Contains(p.warnings, w) {
+			p.warnings = append(p.warnings, w)
+		}
 	}
 }
 
 // addSinkWarnings reports the sinks in which the erased streams' tombstones can delete the rows of other streams.
 func (s *Service) addSinkWarnings(p *report) {
 	for _, totals := range p.Topics {
-		if totals.Streams == 0 {
-			continue
-		}
-		for _, w := range s.Erasures.SinkWarnings(totals.Topic) {
-			p.warn(w.Code, "%s", w.Text)
+		if totals.Streams > 0 {
+			p.addWarnings(s.Erasures.SinkWarnings(totals.Topic)...)
 		}
 	}
 }
@@ -45,7 +35,7 @@ func (s *Service) addSinkWarnings(p *report) {
 // addGaps reports what a search may have missed, from the facts that are stored with it.
 func (p *report) addGaps(q *search) {
 	if q.Unchecked != "" {
-		p.warn(warnUnknownOwner, "the owners of some events of topic %s are unknown, for example %s; "+
+		p.warn(notice.OwnerUnknown, "the owners of some events of topic %s are unknown, for example %s; "+
 			"correct the ownership or the schema, or erase those events, and repeat the request", q.Topic, q.Unchecked)
 	}
 	if q.Coverage == nil { // the search is in progress
@@ -55,23 +45,23 @@ func (p *report) addGaps(q *search) {
 		p.addAttribution(q, q.Attribution)
 	}
 	if q.Coverage.TypeConflict != "" {
-		p.warn(warnMismatch, "the entry for topic %s %s, so streams of the owner may remain; "+
+		p.warn(notice.ExpressionMismatch, "the entry for topic %s %s, so streams of the owner may remain; "+
 			"correct the ownership, and repeat the request", q.Topic, q.Coverage.TypeConflict)
 	}
 	if q.Coverage.Missing {
-		p.warn(warnMissingTopic, "topic %s does not exist", q.Topic)
+		p.warn(notice.TopicMissing, "topic %s does not exist", q.Topic)
 	}
 	if removals := q.Coverage.removals(); len(removals) > 0 {
-		p.warn(warnUnsearched, "events that topic %s has lost through %s were not searched; if they named the owner, "+
+		p.warn(notice.EventsNotSearched, "events that topic %s has lost through %s were not searched; if they named the owner, "+
 			"data may remain in the places that the receipt lists", q.Topic, strings.Join(removals, " and "))
 	}
 	if slices.Contains(q.Coverage.Losses, lostByRestore) {
-		p.warn(warnUnsearched, "%s may have discarded events of topic %s, which cannot be searched; if they named the "+
+		p.warn(notice.EventsNotSearched, "%s may have discarded events of topic %s, which cannot be searched; if they named the "+
 			"owner, data may remain in old timelines, on the former nodes' disks, and wherever the events had been delivered",
 			lostByRestore, q.Topic)
 	}
 	for _, shard := range q.Coverage.Unavailable {
-		p.warn(warnIncomplete, "shard %d was unavailable, so it is unknown whether an earlier topic %s has been deleted "+
+		p.warn(notice.ReceiptIncomplete, "shard %d was unavailable, so it is unknown whether an earlier topic %s has been deleted "+
 			"from it; repeat the request", shard, q.Topic)
 	}
 }
@@ -87,7 +77,7 @@ func (p *report) addAttribution(q *search, a *attribution) {
 		p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderTopic, Name: q.Topic, Reason: reason})
 	}
 	for _, part := range q.ineffectiveParts() {
-		p.warn(warnIneffective, "%s names no owner in any event of topic %s%s; "+
+		p.warn(notice.ExpressionWithoutOwner, "%s names no owner in any event of topic %s%s; "+
 			"if it is misspelled, correct the ownership and repeat the request", part, q.Topic, sample)
 	}
 	if len(a.Unowned) == 0 {
@@ -100,7 +90,7 @@ func (p *report) addAttribution(q *search, a *attribution) {
 	if len(a.Unowned) == maxUnowned {
 		places = append(places, "and possibly more")
 	}
-	p.warn(warnUnowned, "topic %s has streams in which %s names no owner, so they were not erased%s: see %s; "+
+	p.warn(notice.StreamWithoutOwner, "topic %s has streams in which %s names no owner, so they were not erased%s: see %s; "+
 		"erase those that belong to the owner, and name the owner in every event",
 		q.Topic, strings.Join(q.Parts(), " or "), sample, strings.Join(places, ", "))
 }
