@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/feed"
@@ -50,7 +51,7 @@ type ViewHost struct {
 // ViewService maintains a node's views.
 type ViewService interface {
 	// Erased reports which removals the views' files reflect.
-	Erased() []retention.ViewProgress
+	Erased() []receipt.ViewProgress
 	// Progress returns the state of some views, by their stored names, on each node, without their sizes and lag. A
 	// ready view has caught up with the log. The views of a node that does not answer are stalled.
 	Progress(ctx context.Context, views []string) []*gestav1.ViewStatus
@@ -119,9 +120,9 @@ func (e *engine) losses() retention.Losses {
 }
 
 // newestRemoval implements ownership.Options.NewestRemoval.
-func (e *engine) newestRemoval(ctx context.Context, shard uint32) (retention.RemovalMark, error) {
+func (e *engine) newestRemoval(ctx context.Context, shard uint32) (receipt.RemovalMark, error) {
 	end, err := e.newFeed().End(ctx, shard, false)
-	return retention.RemovalMark{History: end.History, Removal: end.Removal}, err
+	return receipt.RemovalMark{History: end.History, Removal: end.Removal}, err
 }
 
 func (e *engine) placementOf(shard uint32) (meta.Shard, bool) { return e.host.Meta().Shard(shard) }
@@ -167,7 +168,7 @@ func (n *Node) viewBuildNotes() []string {
 }
 
 // erasedInViews reports which removals the files of this node's views reflect.
-func (n *Node) erasedInViews() []retention.ViewProgress {
+func (n *Node) erasedInViews() []receipt.ViewProgress {
 	if n.views == nil {
 		return nil
 	}

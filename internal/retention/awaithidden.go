@@ -6,11 +6,12 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // awaitHidden waits until the events of the shard's erasures are hidden from readers, and sets their Removed. offset is
 // that of the newest request. If the term ends first, the next leader hides them, and records that in the log.
-func (w *Worker) awaitHidden(ctx context.Context, offset uint64, all []eraseResult) {
+func (w *Worker) awaitHidden(ctx context.Context, offset uint64, all []receipt.Record) {
 	hidden := w.eraseJob.waitHidden(ctx, offset)
 	for i := range all {
 		e := &all[i]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestErasureOutlastsItsLeader(t *testing.T) {
 	close(ended)
 	deposed := &Worker{Number: x.w.Number, Shard: x.s, ended: ended}
 	beginEraseJob(deposed)
-	all := []eraseResult{{Erasure: e, Shard: x.w.Number}}
+	all := []receipt.Record{{Erasure: e, Shard: x.w.Number}}
 
 	brief, cancel := context.WithTimeout(t.Context(), 2*leaderRetryInterval)
 	defer cancel()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A source propagates deletions and erasures alike, and a request for a deleted stream writes no second tombstone. The
@@ -69,7 +70,7 @@ func (w *Worker) newTracer() *tracer { return &tracer{w: w, unavailable: map[uin
 func (t *tracer) inherit(ctx context.Context, e, replaced *event.Erasure) {
 	e.Prior = replaced.AsPrior()
 	e.Rewritten = replaced.LastRewrite()
-	e.Repositories = mergeRepositories(e.Repositories, replaced.Repositories)
+	e.Repositories = receipt.MergeRepositories(e.Repositories, replaced.Repositories)
 	e.Reported = nil
 	if e.Cause == event.CauseNamed { // it covers all earlier uses of the key
 		e.FollowsDeletion = false
@@ -115,7 +116,7 @@ func (t *tracer) inheritInCopy(ctx context.Context, log logReader, e *event.Eras
 // overstates the progress.
 func (t *tracer) reported(ctx context.Context, e *event.Erasure) (_ event.Erasure, isRequest bool) {
 	if e.IsRequest() || len(inputsOf(e)) == 0 {
-		own := eraseResult{Erasure: *e}.reported().Erasure
+		own := receipt.Record{Erasure: *e}.Described().Erasure
 		return own, causeOf(&own) != event.CauseDeletion
 	}
 	requests, known := t.requestsIn(ctx, e)
@@ -124,14 +125,14 @@ func (t *tracer) reported(ctx context.Context, e *event.Erasure) (_ event.Erasur
 	}
 	shown := *e
 	isRequest = len(requests) > 0 || e.Prior != nil && !e.Prior.Unmatched
-	needsNewest := func(request eraseResult) bool { return !request.wasCarriedOutBefore(e) }
+	needsNewest := func(request receipt.Record) bool { return !wasCarriedOutBefore(&request, e) }
 	if isRequest && e.Reported != nil && !slices.ContainsFunc(requests, needsNewest) {
 		shown = *e.Reported
 		shareProgress(&shown, e)
 	}
 	for _, request := range requests {
-		shown.Repositories = mergeRepositories(shown.Repositories, request.Repositories)
-		if shown.Outputs == nil && request.isInputOf(&shown) {
+		shown.Repositories = receipt.MergeRepositories(shown.Repositories, request.Repositories)
+		if shown.Outputs == nil && isInputOf(&request, &shown) {
 			shown.Outputs = request.Outputs
 		}
 	}
@@ -149,7 +150,7 @@ func shareProgress(earlier, newest *event.Erasure) {
 }
 
 // requestsIn returns the newest request of each of a record's inputs that has one.
-func (t *tracer) requestsIn(ctx context.Context, e *event.Erasure) (requests []eraseResult, known bool) {
+func (t *tracer) requestsIn(ctx context.Context, e *event.Erasure) (requests []receipt.Record, known bool) {
 	t.path = append(t.path, e.Topic)
 	defer func() { t.path = t.path[:len(t.path)-1] }()
 	for i, input := range inputsOf(e) {
@@ -161,7 +162,7 @@ func (t *tracer) requestsIn(ctx context.Context, e *event.Erasure) (requests []e
 			return nil, false
 		}
 		if original, isRequest := t.reported(ctx, record); isRequest {
-			requests = append(requests, eraseResult{Erasure: original, Shard: input.Shard})
+			requests = append(requests, receipt.Record{Erasure: original, Shard: input.Shard})
 		}
 	}
 	return requests, true
@@ -191,18 +192,18 @@ func (t *tracer) load(ctx context.Context, input event.ErasureInput, key string)
 	return record
 }
 
-// wasCarriedOutBefore reports whether newest.Reported has removed the copies of the events that this request has erased.
-func (f *eraseResult) wasCarriedOutBefore(newest *event.Erasure) bool {
+// wasCarriedOutBefore reports whether newest.Reported has removed the copies of the events that a request has erased.
+func wasCarriedOutBefore(f *receipt.Record, newest *event.Erasure) bool {
 	earlier := newest.Reported
 	byRestore := earlier.Tombstone == "" && earlier.Cause == event.CauseCopy && earlier.Requested.Equal(f.Requested)
-	if f.isInputOf(earlier) || byRestore {
+	if isInputOf(f, earlier) || byRestore {
 		return true
 	}
-	return f.End > 0 && !f.isInputOf(newest) && f.Requested.Before(earlier.Requested)
+	return f.End > 0 && !isInputOf(f, newest) && f.Requested.Before(earlier.Requested)
 }
 
-// isInputOf reports whether a source wrote a record for this erasure's tombstone.
-func (f *eraseResult) isInputOf(copied *event.Erasure) bool {
+// isInputOf reports whether a source wrote a record for an erasure's tombstone.
+func isInputOf(f *receipt.Record, copied *event.Erasure) bool {
 	input, derived := event.InputOf(copied.Tombstone)
 	return derived && input.Shard == f.Shard && input.Offset == f.Offset
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A source propagates an erasure to its current output. The erasure itself reaches the topics that sources wrote
@@ -37,14 +38,19 @@ type derivedCopy struct {
 	keys  []string
 }
 
+// topicHolder returns the holder for a topic that may have copies.
+func topicHolder(topic, reason string) receipt.Holder {
+	return receipt.NewHolder(receipt.HolderTopic, topic, reason)
+}
+
 // omissions holds, by key, the copies that a request has not erased as it asked. The response must name them, because the
 // erasure removes the evidence from which a later receipt could.
-type omissions map[string][]Holder
+type omissions map[string][]receipt.Holder
 
 // add records that the given streams of a topic were omitted.
 func (o omissions) add(topic, reason string, keys ...string) {
 	for _, key := range keys {
-		if h := (Holder{HolderTopic, topic, reason}); !slices.Contains(o[key], h) {
+		if h := topicHolder(topic, reason); !slices.Contains(o[key], h) {
 			o[key] = append(o[key], h)
 		}
 	}
@@ -196,7 +202,7 @@ func (s *Erasures) eraseCopies(ctx context.Context, requests []eraseRequest, cop
 			continue
 		}
 		results, err := s.execute(ctx, c.requests(requests))
-		readable := slices.ContainsFunc(results, func(e eraseResult) bool { return e.Asked && !e.Removed })
+		readable := slices.ContainsFunc(results, func(e receipt.Record) bool { return e.Asked && !e.Removed })
 		if readable && !q.Repeats.IsZero() {
 			err = errNotHidden(c.topic)
 		}
@@ -210,7 +216,7 @@ func (s *Erasures) eraseCopies(ctx context.Context, requests []eraseRequest, cop
 
 // eraseWithCopies executes requests and applies them to the copies of their streams. A copy in a former derived topic is
 // recognized by its input events, so it is erased before them, which lets a retry find the remaining copies.
-func (s *Erasures) eraseWithCopies(ctx context.Context, requests []eraseRequest, copies []derivedCopy) ([]eraseResult, error) {
+func (s *Erasures) eraseWithCopies(ctx context.Context, requests []eraseRequest, copies []derivedCopy) ([]receipt.Record, error) {
 	q := requests[0]
 	if q.Dry {
 		return s.execute(ctx, requests)
@@ -280,14 +286,14 @@ const erasesOthersReason = "the erasure removes its whole stream with the same k
 
 // erasedWith returns the former derived topics in which a stream's copy is erased with it, and the derived topics in
 // which other events may be erased too.
-func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
+func erasedWith(copies []derivedCopy, e *receipt.Record) (holders []receipt.Holder) {
 	for _, c := range copies {
 		switch {
 		case !slices.Contains(c.keys, e.Key):
 		case !c.followed:
-			holders = append(holders, Holder{HolderTopic, c.topic, "the erasure includes the copy in this former derived topic"})
+			holders = append(holders, topicHolder(c.topic, "the erasure includes the copy in this former derived topic"))
 		case c.erasesOthers() && e.Asked:
-			holders = append(holders, Holder{HolderTopic, c.topic, erasesOthersReason})
+			holders = append(holders, topicHolder(c.topic, erasesOthersReason))
 		}
 	}
 	return holders
@@ -297,8 +303,8 @@ func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
 // the derived topics in which it may remove other events too. It includes the result of rowCopies. known is
 // the value of Copies.Outputs at the time of the erasures, or nil. remaining names the topics that may still have a copy.
 func (l *Lineage) holders(
-	ctx context.Context, input string, erasures []eraseResult, known []string,
-) (all [][]Holder, remaining [][]string) {
+	ctx context.Context, input string, erasures []receipt.Record, known []string,
+) (all [][]receipt.Holder, remaining [][]string) {
 	all = l.rowCopies(ctx, input, erasures)
 	remaining = make([][]string, len(erasures))
 	if len(erasures) == 0 {
@@ -313,7 +319,7 @@ func (l *Lineage) holders(
 	outputs, err := l.outputsWithSameKeys(ctx, input, slices.Compact(keys))
 	for i := range erasures {
 		if err != nil {
-			all[i] = append(all[i], Holder{HolderTopic, "*", "some topics could not be checked for derived events: " + err.Error()})
+			all[i] = append(all[i], topicHolder("*", "some topics could not be checked for derived events: "+err.Error()))
 		}
 		related := known
 		if related == nil {
@@ -330,10 +336,10 @@ func (l *Lineage) holders(
 				remaining[i] = append(remaining[i], o.topic)
 			}
 			if reason != "" {
-				all[i] = append(all[i], Holder{HolderTopic, o.topic, reason})
+				all[i] = append(all[i], topicHolder(o.topic, reason))
 			}
 			if o.erasesOthers() && erasures[i].Event == "" {
-				all[i] = append(all[i], Holder{HolderTopic, o.topic, erasesOthersReason})
+				all[i] = append(all[i], topicHolder(o.topic, erasesOthersReason))
 			}
 		}
 	}

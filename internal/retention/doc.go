@@ -20,7 +20,7 @@
 //   - A removal is the log record that deletes events. They are hidden from readers at once, and leave the disk when
 //     their segment is deleted or rewritten. A selection is the set of events collected for the next removal.
 //   - A deletion removes a stream's events. An erasure also sets a deadline for rewriting the files. Its receipt lists
-//     the parties ([Holder]) that may still have a copy.
+//     the parties ([receipt.Holder]) that may still have a copy.
 //   - A reader is a subscription or the source of a derived topic. Its retention hold is how long it may delay the
 //     deletion of events that it has not processed. A parked event is one that it has set aside after a failed
 //     delivery. A [Blocker] is a reader that blocks deletion.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // cause returns the cause to record. A node of release 0.5 sends none.
@@ -79,7 +80,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 		e.Prior = before.Prior
 		e.Rewritten = before.LastRewrite()
 		e.Inputs = before.Inputs
-		e.Repositories = mergeRepositories(e.Repositories, before.Repositories)
+		e.Repositories = receipt.MergeRepositories(e.Repositories, before.Repositories)
 		e.Reported = before.Reported
 		e.Tombstone = before.Tombstone
 		if !before.Requested.IsZero() {
@@ -122,9 +123,6 @@ func causeOf(e *event.Erasure) event.ErasureCause {
 func recordsDeletion(e *event.Erasure) bool {
 	return e.FollowsDeletion || causeOf(e) == event.CauseDeletion
 }
-
-// followsRemoval reports whether a stream may have lost events before its erasure.
-func followsRemoval(e *event.Erasure) bool { return e.Event == "" && e.Events+1 < e.End }
 
 // anchorOf returns the recorded time and offset of the first event from a revision on that is not a tombstone, or zero.
 func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (time.Time, uint64, error) {

@@ -10,11 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // eraseTogether executes the requests for several events of one stream, if this node leads its shard. It looks up each
 // event once, and then records all of the erasures, so an event that leaves the files meanwhile cannot fail the request.
-func (s *Erasures) eraseTogether(ctx context.Context, info *TopicInfo, requests []eraseRequest) ([]eraseResult, error) {
+func (s *Erasures) eraseTogether(ctx context.Context, info *TopicInfo, requests []eraseRequest) ([]receipt.Record, error) {
 	w := s.r.workers.get(info.ShardOf(requests[0].Key))
 	if w == nil {
 		return nil, nil
@@ -27,10 +28,10 @@ func (s *Erasures) eraseTogether(ctx context.Context, info *TopicInfo, requests 
 	if err != nil || len(all) < len(requests) { // the caller retries on the next leader
 		return nil, err
 	}
-	var unrecorded []*eraseResult
+	var unrecorded []*receipt.Record
 	for i := range all {
 		all[i].Dry = false
-		if all[i].offset == 0 {
+		if all[i].Written == 0 {
 			unrecorded = append(unrecorded, &all[i])
 		}
 	}
@@ -49,7 +50,7 @@ func (s *Erasures) eraseTogether(ctx context.Context, info *TopicInfo, requests 
 
 // recordEventErasures appends erasures of one stream's events, and sets their offsets. It uses a single commit unless
 // that would exceed the limits.
-func (w *Worker) recordEventErasures(ctx context.Context, all []*eraseResult, l *limits.Limits) (recorded int, err error) {
+func (w *Worker) recordEventErasures(ctx context.Context, all []*receipt.Record, l *limits.Limits) (recorded int, err error) {
 	if len(all) == 0 {
 		return 0, nil
 	}
@@ -68,7 +69,7 @@ func (w *Worker) recordEventErasures(ctx context.Context, all []*eraseResult, l 
 			return recorded, err
 		}
 		for range commit.Streams {
-			all[recorded].offset = o.Position.Offset
+			all[recorded].Written = o.Position.Offset
 			recorded++
 		}
 	}
@@ -76,7 +77,7 @@ func (w *Worker) recordEventErasures(ctx context.Context, all []*eraseResult, l 
 }
 
 // newErasuresCommit returns a commit that records the first erasure, and as many of the next ones as fit.
-func newErasuresCommit(all []*eraseResult, l *limits.Limits) *event.Commit {
+func newErasuresCommit(all []*receipt.Record, l *limits.Limits) *event.Commit {
 	commit := event.NewErasure(newID(), &all[0].Erasure)
 	names := 0 // they can be longer than the keys for which an entry has room
 	for _, e := range all[1:min(len(all), l.CommitEvents)] {

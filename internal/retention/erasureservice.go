@@ -16,8 +16,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/peer"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // TopicInfo describes where a topic's streams are stored.
@@ -34,39 +34,8 @@ type TopicInfo struct {
 	Reads *event.SnapshotSelector
 }
 
-// Holder is a party that may still have a copy of erased events.
-type Holder struct{ Kind, Name, Reason string }
-
-// Values of Holder.Kind.
-const (
-	HolderNode         = "node"
-	HolderRemovedNode  = "removed_node"
-	HolderSubscription = "subscription"
-	HolderSource       = "source"
-	HolderTopic        = "topic" // a topic with copies to which no source propagates erasures
-	HolderSink         = "sink"  // an earlier destination of a subscription
-	HolderView         = "view"
-	HolderBackup       = "backup"
-	HolderFile         = "file" // a SQLite file
-)
-
-// Reader describes the progress of a subscription, or of the source of a derived topic, in one shard.
-type Reader struct {
-	// Kind is HolderSubscription, HolderSink or HolderSource.
-	Kind, Name string
-	Shard      uint32
-	Offset     uint64
-	Reads      func(topic string) bool
-	// Parked has the keys of the streams that the reader has parked, or of which it has parked an event, by topic.
-	Parked map[string][]string
-	// Residue describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
-	// if no such output is known.
-	Residue string
-	// Restarted is when the reader was last restarted or skipped a tombstone, or zero. Offset may be past an undelivered
-	// tombstone, and Remedy describes how to remove the stream's data in that case.
-	Restarted time.Time
-	Remedy    string
-}
+// ViewProgress is what package view reports for receipts.
+type ViewProgress = receipt.ViewProgress
 
 // ErasureOptions configures the Erasures service.
 type ErasureOptions struct {
@@ -84,20 +53,20 @@ type ErasureOptions struct {
 	// shard.Shard.CheckErasures.
 	ErasedUpTo func() (removals, checked map[uint32]uint64)
 	// Files returns the sinks' files on this node that may contain erased events.
-	Files func(ctx context.Context) []Holder
+	Files func(ctx context.Context) []receipt.Holder
 	// Views describes the files of this node's views, and ViewNodes returns the nodes that may have a view of a topic.
 	// Both may be nil.
-	Views     func() []ViewProgress
+	Views     func() []receipt.ViewProgress
 	ViewNodes func(topic string) []string
 	// Reimports returns the sources of a topic that a recovery or restore has paused, and those among earlier that have
 	// not caught up since. It may be nil.
 	Reimports func(ctx context.Context, topic string, earlier []string) []string
 	// Backups returns the cluster's backups. It may be nil.
-	Backups func(ctx context.Context) []Backup
+	Backups func(ctx context.Context) []receipt.Backup
 	// Repositories returns the location of each retained version of a backup, most recently used first. It may be nil.
 	Repositories func() []event.ErasureRepository
 	// StalledBackups returns only the backups that are not uploading, without their timelines. It may be nil.
-	StalledBackups func(ctx context.Context) []Backup
+	StalledBackups func(ctx context.Context) []receipt.Backup
 	// MayRestoreUnknownStreams reports whether a backup may have streams of which their shards have no trace. It may be nil.
 	MayRestoreUnknownStreams func() bool
 	// BackupsWithOldTimelines names the backups that may have events that a restore has discarded. It may be nil.
@@ -113,7 +82,7 @@ type ErasureOptions struct {
 	// Removed returns the nodes that were removed from the cluster.
 	Removed func() []string
 	// Readers returns the readers of the given shards.
-	Readers func(ctx context.Context, shards []uint32) []Reader
+	Readers func(ctx context.Context, shards []uint32) []receipt.Reader
 	// TopicEvents counts a topic's events, UsersOf returns the resources that refer to it, and DropTopic deletes it
 	// with its events.
 	TopicEvents func(ctx context.Context, topic string) (uint64, error)
@@ -144,35 +113,6 @@ const (
 	// progress.
 	removalTimeout = 10 * time.Second
 )
-
-// eraseResult is an erasure as reported by its shard's leader.
-type eraseResult struct {
-	event.Erasure
-	Shard uint32
-	// Asked is set if an erasure exists or would exist. Dry is set for a dry run. Before is set if an earlier request
-	// had already removed everything.
-	Asked, Dry, Before bool
-	// Settled is set with Before if the request has changed the cause of the record.
-	Settled bool `json:",omitempty"`
-	// Deleted is the recorded time of the tombstone, which precedes Requested if the request was repeated. It is set
-	// only in listings, and only until the tombstone expires.
-	Deleted time.Time `json:",omitzero"`
-	// Recorded is the offset of the erasure's newest event in event.Erasures. It is set only in listings.
-	Recorded uint64 `json:",omitempty"`
-	// History is that of the shard's log. It is set only in listings, and not by release 0.5.
-	History uint64 `json:",omitempty"`
-	// NextBatch is when the shard resumes its rewrites, or zero if none waits. It is set only in listings.
-	NextBatch time.Time `json:",omitzero"`
-	// Unread is that of the topic's coverage record. It is set only in listings.
-	Unread []coverage.Unread `json:",omitempty"`
-	// HasSnapshot is the result of Worker.hasSnapshot. It is set only in listings, and not by release 0.6.
-	HasSnapshot bool `json:",omitempty"`
-	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
-	Listed []uint32 `json:",omitzero"`
-
-	offset     uint64       // offset of the request in the log, or 0 if nothing was written
-	represents *represented // set only for a Part that represents other erasures
-}
 
 // DeleteStream deletes a stream.
 func (s *Erasures) DeleteStream(ctx context.Context, q *gestav1.DeleteStreamRequest) (*gestav1.DeleteStreamResponse, error) {
@@ -235,7 +175,7 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 			warnOfState(m)
 		}
 		a.Erasures = append(a.Erasures, m)
-		if all[i].isNewRequest() {
+		if all[i].IsNewRequest() {
 			recorded = append(recorded, m)
 		}
 	}
@@ -315,7 +255,7 @@ func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (Topic
 }
 
 // execute validates and executes requests of one topic. Its error states if they may have been applied in part.
-func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eraseResult, error) {
+func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]receipt.Record, error) {
 	info, err := s.validate(ctx, requests)
 	if err != nil {
 		return nil, err
@@ -329,10 +269,10 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 }
 
 // sendToLeaders sends the requests to the leaders of their shards, and retries until each has a result.
-func (s *Erasures) sendToLeaders(ctx context.Context, info *TopicInfo, requests []eraseRequest) ([]eraseResult, error) {
+func (s *Erasures) sendToLeaders(ctx context.Context, info *TopicInfo, requests []eraseRequest) ([]receipt.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	all := make([]eraseResult, len(requests))
+	all := make([]receipt.Record, len(requests))
 	open := make([]int, len(requests))
 	for i := range open {
 		open[i], requests[i].Reads = i, info.Reads
@@ -351,7 +291,7 @@ func (s *Erasures) sendToLeaders(ctx context.Context, info *TopicInfo, requests 
 		}
 		answers := slices.Concat(byNode...)
 		open = slices.DeleteFunc(open, func(n int) bool {
-			i := slices.IndexFunc(answers, func(f eraseResult) bool { return f.Key == requests[n].Key && f.Event == requests[n].Event })
+			i := slices.IndexFunc(answers, func(f receipt.Record) bool { return f.Key == requests[n].Key && f.Event == requests[n].Event })
 			if i >= 0 {
 				all[n] = answers[i]
 			}
@@ -385,7 +325,7 @@ func (s *Erasures) topic(ctx context.Context, name string) (TopicInfo, error) {
 }
 
 // handleRequests executes the requests for the shards that this node leads.
-func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) (all []eraseResult, err error) {
+func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) (all []receipt.Record, err error) {
 	info, err := s.o.Topic(ctx, requests[0].Topic)
 	if err != nil {
 		return nil, err
@@ -407,7 +347,7 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 	}
 	newest := map[uint32]uint64{}
 	for i := range all {
-		newest[all[i].Shard] = max(newest[all[i].Shard], all[i].offset)
+		newest[all[i].Shard] = max(newest[all[i].Shard], all[i].Written)
 	}
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
@@ -424,7 +364,7 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 const maxConcurrentRequests = 64
 
 // executeLocal executes the requests whose shards this node leads.
-func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests []eraseRequest) (all []eraseResult, err error) {
+func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests []eraseRequest) (all []receipt.Record, err error) {
 	var mu sync.Mutex // guards all and err
 	var wg sync.WaitGroup
 	startedAt, slots := s.r.o.Clock.Now(), make(chan struct{}, maxConcurrentRequests)
@@ -451,8 +391,8 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 				err = cmp.Or(err, failed)
 			default:
 				before := q.settled || !q.duplicate && !q.rescheduled && !e.Requested.IsZero() && e.Requested.Before(startedAt)
-				all = append(all, eraseResult{
-					Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, Settled: q.settled, offset: offset,
+				all = append(all, receipt.Record{
+					Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, Settled: q.settled, Written: offset,
 				})
 			}
 		})
@@ -463,11 +403,11 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 
 // Methods of the RPCs between nodes.
 var (
-	methodExecute     = peer.NewMethod[[]eraseRequest, []eraseResult]("erasures/fulfil")
-	methodList        = peer.NewMethod[listRequest, []eraseResult]("erasures/list")
-	methodFiles       = peer.NewMethod[peer.Empty, fileProgress]("erasures/files")
-	methodExpired     = peer.NewMethod[[]uint32, []eraseResult]("erasures/expired")
-	methodCheckpoints = peer.NewMethod[string, []eraseResult]("erasures/checkpoints")
+	methodExecute     = peer.NewMethod[[]eraseRequest, []receipt.Record]("erasures/fulfil")
+	methodList        = peer.NewMethod[listRequest, []receipt.Record]("erasures/list")
+	methodFiles       = peer.NewMethod[peer.Empty, receipt.NodeReport]("erasures/files")
+	methodExpired     = peer.NewMethod[[]uint32, []receipt.Record]("erasures/expired")
+	methodCheckpoints = peer.NewMethod[string, []receipt.Record]("erasures/checkpoints")
 )
 
 // ServePeers registers the handlers for other nodes' requests.
@@ -476,14 +416,14 @@ func (s *Erasures) ServePeers(mux *peer.Mux) {
 	methodList.Handle(mux, s.handleList)
 	methodExpired.Handle(mux, s.handleExpired)
 	methodCheckpoints.Handle(mux, s.handleCheckpoints)
-	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (fileProgress, error) { return s.localProgress(ctx), nil })
+	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (receipt.NodeReport, error) { return s.localProgress(ctx), nil })
 }
 
 // fanOutToLeaders repeats fanOut until the responses cover the given shards, and returns their results. If that takes
 // longer than leaderTimeout, it returns the shards that are missing instead.
 func fanOutToLeaders[Q any](
-	ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error), shards []uint32,
-) (all []eraseResult, missing []uint32, err error) {
+	ctx context.Context, s *Erasures, method peer.Method[Q, []receipt.Record], q Q, serve func(context.Context, Q) ([]receipt.Record, error), shards []uint32,
+) (all []receipt.Record, missing []uint32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
@@ -516,12 +456,12 @@ func isSilent(err error) bool {
 
 // fanOut runs a request on this node and all others, and returns each node's results. It skips unreachable nodes, so
 // the caller must check what the results cover. Any other error fails the call.
-func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
+func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []receipt.Record], q Q, serve func(context.Context, Q) ([]receipt.Record, error)) ([][]receipt.Record, error) {
 	local, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	all := [][]eraseResult{local}
+	all := [][]receipt.Record{local}
 	for _, a := range method.Broadcast(ctx, s.o.CallPeers, q) {
 		if isSilent(a.Err) {
 			continue
@@ -535,7 +475,7 @@ func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []era
 }
 
 // erasureMessage converts an erasure to its API message. state and holders come from its receipt, if one was computed.
-func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Erasure {
+func erasureMessage(f *receipt.Record, state string, holders []receipt.Holder) *gestav1.Erasure {
 	m := &gestav1.Erasure{
 		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: state, Events: f.Events, Since: timeMessage(f.Since),
 		Due: timeMessage(f.Due), Before: f.Before,
@@ -560,19 +500,12 @@ func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Era
 		m.Revision = f.End
 	}
 	if m.State == "" {
-		if m.State = StateRequested; f.Removed {
-			m.State = StateRemoved
+		if m.State = receipt.StateRequested; f.Removed {
+			m.State = receipt.StateRemoved
 		}
 	}
 	return m
 }
-
-// States of an erasure.
-const (
-	StateRequested = "requested"
-	StateRemoved   = "removed"
-	StateErased    = "erased"
-)
 
 // timeMessage converts t to a timestamp, or to nil if t is zero.
 func timeMessage(t time.Time) *timestamppb.Timestamp {

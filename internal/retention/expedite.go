@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // ExpediteTopic sets a deadline for every deletion of a topic that has none. With now, it also makes all pending erasures
@@ -37,7 +38,7 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d
 			d.Last = addOtherRepositories(d.Last, byRepository)
 			return s.addInputDeletions(ctx, d, topic)
 		}
-		slices.SortFunc(page, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
+		slices.SortFunc(page, func(a, b receipt.Record) int { return cmp.Compare(a.Name(), b.Name()) })
 		page = page[:min(len(page), q.Limit)]
 		q.After = page[len(page)-1].Name()
 		for i := range page {
@@ -76,7 +77,7 @@ func addOtherRepositories(all []event.Erasure, byLocation map[string]event.Erasu
 }
 
 // expedite implements ExpediteTopic for a page of erasures, and returns them with their new deadlines.
-func (s *Erasures) expedite(ctx context.Context, page []eraseResult, now bool) (all []eraseResult, err error) {
+func (s *Erasures) expedite(ctx context.Context, page []receipt.Record, now bool) (all []receipt.Record, err error) {
 	var requests []eraseRequest
 	for _, e := range page {
 		if e.Removal == 0 && (now || e.Due.IsZero()) {

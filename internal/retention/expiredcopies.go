@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -16,7 +17,7 @@ import (
 // other shards have no record of the erasure, so they do it when it is requested.
 
 // eraseExpired has the shards that recorded none of the erasures rewrite their files that contain expired events.
-func (s *Erasures) eraseExpired(ctx context.Context, erasures []eraseResult) error {
+func (s *Erasures) eraseExpired(ctx context.Context, erasures []receipt.Record) error {
 	var except []uint32
 	for i := range erasures {
 		if e := &erasures[i]; e.Asked && !e.Dry && !slices.Contains(except, e.Shard) {
@@ -39,7 +40,7 @@ func (s *Erasures) eraseExpired(ctx context.Context, erasures []eraseResult) err
 
 // handleExpired serves eraseExpired for the shards that this node leads, except the given ones. Its only result lists
 // the shards that it has covered.
-func (s *Erasures) handleExpired(ctx context.Context, except []uint32) (_ []eraseResult, err error) {
+func (s *Erasures) handleExpired(ctx context.Context, except []uint32) (_ []receipt.Record, err error) {
 	covered := []uint32{}
 	for _, w := range s.r.workers.all() {
 		x := shard.Selection{Deferred: true} // rollIfOverdue seals the segment, and limits the number of small ones
@@ -52,5 +53,5 @@ func (s *Erasures) handleExpired(ctx context.Context, except []uint32) (_ []eras
 		}
 		covered = append(covered, w.Number)
 	}
-	return []eraseResult{{Listed: covered}}, err
+	return []receipt.Record{{Listed: covered}}, err
 }

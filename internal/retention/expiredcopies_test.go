@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/peer"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -198,12 +199,12 @@ func TestErasureReachesExpiredCopies(t *testing.T) {
 			Replicas:  func() map[uint32][]string { return map[uint32][]string{x.w.Number: nil} },
 		})
 		other, before := x.w.Number+1, x.s.LastRemoval()
-		for _, e := range []eraseResult{{Shard: other}, {Shard: other, Asked: true, Dry: true}, {Shard: x.w.Number, Asked: true}} {
-			if err := s.eraseExpired(t.Context(), []eraseResult{e}); err != nil || x.s.LastRemoval() != before {
+		for _, e := range []receipt.Record{{Shard: other}, {Shard: other, Asked: true, Dry: true}, {Shard: x.w.Number, Asked: true}} {
+			if err := s.eraseExpired(t.Context(), []receipt.Record{e}); err != nil || x.s.LastRemoval() != before {
 				t.Fatalf("%+v caused a removal: %v", e, err)
 			}
 		}
-		if err := s.eraseExpired(t.Context(), []eraseResult{{Shard: other, Asked: true}}); err != nil {
+		if err := s.eraseExpired(t.Context(), []receipt.Record{{Shard: other, Asked: true}}); err != nil {
 			t.Fatal(err)
 		}
 		x.awaitMarkerErased()

@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -38,7 +39,7 @@ func TestListingWaitsForEveryShard(t *testing.T) {
 					t.Errorf("%d erasures, %v", len(all), err)
 				}
 				round = -1
-				if err := s.eraseExpired(t.Context(), []eraseResult{{Shard: 3, Asked: true}}); errs.CodeOf(err) != c.code || round != len(c.rounds)-1 {
+				if err := s.eraseExpired(t.Context(), []receipt.Record{{Shard: 3, Asked: true}}); errs.CodeOf(err) != c.code || round != len(c.rounds)-1 {
 					t.Errorf("erasing expired copies: %v in round %d", err, round)
 				}
 			})

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // TestErasuresOfUnusualNames erases events and streams whose names have the maximum length and contain separator
@@ -39,7 +41,7 @@ func TestErasuresOfUnusualNames(t *testing.T) {
 			t.Errorf("%q has %v", key, got)
 		}
 		all, err := x.w.list(t.Context(), &listRequest{Topic: topic, Keys: []string{key}, Limit: 10})
-		if err != nil || len(all) != 3 || slices.ContainsFunc(all, func(f eraseResult) bool { return f.Key != key || f.Removal == 0 }) {
+		if err != nil || len(all) != 3 || slices.ContainsFunc(all, func(f receipt.Record) bool { return f.Key != key || f.Removal == 0 }) {
 			t.Errorf("%q has the receipts %+v, %v", key, all, err)
 		}
 	}
@@ -80,7 +82,7 @@ func TestReceiptPagination(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			slices.SortFunc(all, func(a, b eraseResult) int { return strings.Compare(a.Name(), b.Name()) })
+			slices.SortFunc(all, func(a, b receipt.Record) int { return strings.Compare(a.Name(), b.Name()) })
 			if more = len(all) > q.Limit; more {
 				all = all[:q.Limit]
 			}

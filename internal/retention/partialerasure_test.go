@@ -250,18 +250,3 @@ func TestReplicaChecksItsOwnFiles(t *testing.T) {
 		})
 	}
 }
-
-func TestReceiptAwaitsCheckOfFiles(t *testing.T) {
-	e := eraseResult{Erasure: event.Erasure{Removal: 5}, Shard: 1, Recorded: 20}
-	upTo := map[uint32]uint64{1: 5}
-	nodes := map[string]fileProgress{
-		"behind":          {UpTo: upTo, Checked: map[uint32]uint64{1: 19}},
-		"current":         {UpTo: upTo, Checked: map[uint32]uint64{1: 20}},
-		"earlier release": {UpTo: upTo},
-	}
-	for name := range nodes {
-		if reason := e.nodeCopyReason(name, nodes); (reason != "") != (name == "behind") {
-			t.Errorf("%s: %q", name, reason)
-		}
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // Reapply repeats the erasures that apply to the restored logs, with their derived copies. They are due immediately,
@@ -115,7 +116,7 @@ func (s *Erasures) repeat(ctx context.Context, requests []eraseRequest) error {
 	if errs.CodeOf(err) == errs.NotFound { // derived topics outlive their input
 		_, err = s.eraseCopies(ctx, requests, s.erasableCopies(ctx, requests, omissions{}))
 	}
-	if slices.ContainsFunc(response.GetErasures(), func(e *gestav1.Erasure) bool { return e.GetState() == StateRequested }) {
+	if slices.ContainsFunc(response.GetErasures(), func(e *gestav1.Erasure) bool { return e.GetState() == receipt.StateRequested }) {
 		return errNotHidden(requests[0].Topic)
 	}
 	return err

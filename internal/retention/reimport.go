@@ -2,13 +2,12 @@ package retention
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A recovery or restore rewinds the sources, which then ingest some upstream changes a second time. These can include
@@ -69,7 +68,7 @@ func (s *Erasures) PendingReimports(ctx context.Context, topic string, earlier [
 		return s.o.Reimports(ctx, topic, earlier), nil
 	}
 	rewound := slices.Clone(earlier)
-	err := s.eachRecord(ctx, topic, nil, func(f *eraseResult) bool {
+	err := s.eachRecord(ctx, topic, nil, func(f *receipt.Record) bool {
 		for _, source := range f.Reimport {
 			if !slices.Contains(rewound, source) {
 				rewound = append(rewound, source)
@@ -94,15 +93,6 @@ func (l *Lineage) externalSources(topic string) (all []resource.Resource) {
 		if spec, err := r.Source(); err == nil && spec.Events == nil && spec.MayIngest(topic) {
 			all = append(all, r)
 		}
-	}
-	return all
-}
-
-// reimportHolders returns a holder for each source that may import the stream again.
-func (f *eraseResult) reimportHolders() (all []Holder) {
-	for _, source := range f.Reimport {
-		all = append(all, Holder{HolderSource, source, fmt.Sprintf("may import the stream again after a recovery or restore; once it has "+
-			"caught up, run \"gesta erase %s\" again", usertext.ShellWord(f.Topic+"/"+f.Key))})
 	}
 	return all
 }

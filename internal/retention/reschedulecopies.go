@@ -10,17 +10,18 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
-// IsDelayedCopy reports whether the holder is a derived topic that has missed the deadline of an immediate erasure.
-func (h Holder) IsDelayedCopy() bool { return h.Reason == notExpeditedReason }
+// IsDelayedCopy reports whether a holder is a derived topic that has missed the deadline of an immediate erasure.
+func IsDelayedCopy(h receipt.Holder) bool { return h.Reason == notExpeditedReason }
 
 // RescheduleCopies makes the erasures due that have reached the derived copies of erased streams. It removes no further
 // events, so the keys may have been reused. It returns the topics that are still delayed, and requires feature level 9.
 // It accepts as many keys as Erase.
-func (s *Erasures) RescheduleCopies(ctx context.Context, topic string, keys []string) (delayed []Holder) {
+func (s *Erasures) RescheduleCopies(ctx context.Context, topic string, keys []string) (delayed []receipt.Holder) {
 	deadline := time.Now().Add(propagationTimeout)
-	holder := func(topic string) Holder { return Holder{HolderTopic, topic, notExpeditedReason} }
+	holder := func(topic string) receipt.Holder { return topicHolder(topic, notExpeditedReason) }
 	searching, cancel := context.WithTimeout(ctx, lineageTimeout)
 	copies, err := s.o.Lineage.outputsWithSameKeys(searching, topic, keys)
 	cancel()
@@ -49,7 +50,7 @@ func (s *Erasures) rescheduleCopy(ctx context.Context, c *derivedCopy) (done boo
 	defer cancel()
 	arrived := true
 	var requests []eraseRequest
-	err := s.eachRecord(ctx, c.input, c.keys, func(original *eraseResult) bool {
+	err := s.eachRecord(ctx, c.input, c.keys, func(original *receipt.Record) bool {
 		if original.Event != "" || c.assumed && isUnrelated(original.Outputs, c.topic) {
 			return true
 		}
@@ -67,7 +68,7 @@ func (s *Erasures) rescheduleCopy(ctx context.Context, c *derivedCopy) (done boo
 }
 
 // hasReached reports whether a derived topic is known to have no readable copy of the events of a stream's erasure.
-func (l *Lineage) hasReached(ctx context.Context, original *eraseResult, topic string) bool {
+func (l *Lineage) hasReached(ctx context.Context, original *receipt.Record, topic string) bool {
 	tombstone := cmp.Or(original.Offset, original.Recorded) // a new record is in the commit of its tombstone
 	copied, err := l.find(ctx, streamSpec(topic, original.Key), func(e *eventwire.Recorded) bool {
 		input, derived := l.InputOf(e.ID)

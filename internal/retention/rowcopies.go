@@ -9,22 +9,24 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A captured row moves to another stream when its table gets another name, topic or key, or when its key is updated. A
 // receipt only names that stream, because a reused key may belong to another row.
 
 // rowCopies returns, for each erasure of a topic, the other streams that may have the same captured row.
-func (l *Lineage) rowCopies(ctx context.Context, topic string, erasures []eraseResult) [][]Holder {
+func (l *Lineage) rowCopies(ctx context.Context, topic string, erasures []receipt.Record) [][]receipt.Holder {
 	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
-	all, byShard := make([][]Holder, len(erasures)), map[uint32][]layoutChange{}
+	all, byShard := make([][]receipt.Holder, len(erasures)), map[uint32][]layoutChange{}
 	for i, e := range erasures {
 		changes, known := byShard[e.Shard]
 		if !known {
 			tables, err := l.Definitions(ctx, e.Shard)
 			if err != nil {
-				all[i] = []Holder{{HolderTopic, "*", "it could not be checked whether a captured row has other streams: " + err.Error()}}
+				reason := "it could not be checked whether a captured row has other streams: " + err.Error()
+				all[i] = []receipt.Holder{topicHolder("*", reason)}
 				continue
 			}
 			changes = layoutChangesOf(topic, tables)
@@ -36,9 +38,9 @@ func (l *Lineage) rowCopies(ctx context.Context, topic string, erasures []eraseR
 }
 
 // copiesOfRow returns the result of rowCopies for one erasure.
-func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []layoutChange) (holders []Holder) {
+func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []layoutChange) (holders []receipt.Holder) {
 	add := func(topic, reason string) {
-		if h := (Holder{HolderTopic, topic, reason}); !slices.Contains(holders, h) {
+		if h := topicHolder(topic, reason); !slices.Contains(holders, h) {
 			holders = append(holders, h)
 		}
 	}

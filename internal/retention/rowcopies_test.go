@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 func TestRowCopiesInOtherLayouts(t *testing.T) {
@@ -47,7 +48,7 @@ func TestRowCopiesInOtherLayouts(t *testing.T) {
 	} {
 		changes := layoutChangesOf(c.after.Topic, []*tabledef.Table{c.before, c.after})
 		got := l.copiesOfRow(t.Context(), &event.Erasure{Topic: c.after.Topic, Key: c.erased}, changes)
-		got = slices.DeleteFunc(got, func(h Holder) bool { return strings.Contains(h.Reason, "missed a key update") })
+		got = slices.DeleteFunc(got, func(h receipt.Holder) bool { return strings.Contains(h.Reason, "missed a key update") })
 		if len(got) != min(len(c.want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, c.want) {
 			t.Errorf("%s: got %v, want %q", name, got, c.want)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -146,7 +147,9 @@ func TestReceiptReportsBatching(t *testing.T) {
 		}
 		f := &listed[0]
 		f.NextBatch = x.w.eraseJob.pauseEnd()
-		reason := f.nodeCopyReason("n", map[string]fileProgress{"n": {}})
+		c := receipt.Cluster{Replicas: map[uint32][]string{f.Shard: {"n"}}, Nodes: map[string]receipt.NodeReport{"n": {}}}
+		_, holders := c.Receipt(f)
+		reason := fmt.Sprint(holders)
 		waits := f.Removal == 0
 		if strings.Contains(reason, "batches") != waits {
 			t.Fatalf("erasure %d has the reason %q; want it to mention batches: %t", i, reason, waits)

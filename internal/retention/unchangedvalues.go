@@ -6,10 +6,11 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // unchangedValueWarnings returns the warnings for erasing single events of a row that is captured from PostgreSQL.
-func (l *Lineage) unchangedValueWarnings(ctx context.Context, e *eraseResult) []notice.Notice {
+func (l *Lineage) unchangedValueWarnings(ctx context.Context, e *receipt.Record) []notice.Notice {
 	if e.Event == "" || e.Key == "" {
 		return nil
 	}

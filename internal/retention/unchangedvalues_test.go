@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 func TestUnchangedValueWarnings(t *testing.T) {
@@ -16,7 +17,7 @@ func TestUnchangedValueWarnings(t *testing.T) {
 		topic, event string
 		want         int
 	}{{"pg", "e", 1}, {"pg", "", 0}, {"my", "e", 0}, {"other", "e", 0}} {
-		e := &eraseResult{Erasure: event.Erasure{Topic: c.topic, Key: "1", Event: c.event}}
+		e := &receipt.Record{Erasure: event.Erasure{Topic: c.topic, Key: "1", Event: c.event}}
 		if got := l.unchangedValueWarnings(t.Context(), e); len(got) != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // Deleting a topic removes its undelivered tombstones. A reader then passes their offsets without applying them, so its
@@ -24,7 +25,7 @@ func (s *Erasures) storeCheckpoints(ctx context.Context, topic string) {
 }
 
 // handleCheckpoints serves storeCheckpoints for the shards that this node leads.
-func (s *Erasures) handleCheckpoints(ctx context.Context, topic string) (_ []eraseResult, failure error) {
+func (s *Erasures) handleCheckpoints(ctx context.Context, topic string) (_ []receipt.Record, failure error) {
 	for _, w := range s.r.workers.all() {
 		last, err := w.Shard.NewestRetained([]byte(topic), math.MaxInt64)
 		if err == nil && last > 0 {
@@ -55,8 +56,8 @@ func (w *Worker) recordUnread(ctx context.Context, topic string) error {
 	w.Logger.Warn("cannot record which readers of a deleted topic are behind; its receipts will name all of them",
 		"topic", topic, "error", err)
 	return w.appendUnread(ctx, topic, []coverage.Unread{
-		{Kind: HolderSubscription, Name: "*", UpTo: last},
-		{Kind: HolderSource, Name: "*", UpTo: last},
+		{Kind: receipt.HolderSubscription, Name: "*", UpTo: last},
+		{Kind: receipt.HolderSource, Name: "*", UpTo: last},
 	})
 }
 
@@ -119,16 +120,4 @@ func addUnread(all []coverage.Unread, u coverage.Unread) []coverage.Unread {
 		}
 	}
 	return append(all, u)
-}
-
-// unreadHolders returns the readers that may have missed the erasure's tombstone.
-func (f *eraseResult) unreadHolders() (all []Holder) {
-	const reason = "may have missed the deletion when the topic was deleted; check it, and delete the data manually"
-	for _, u := range f.Unread {
-		hasTombstone := u.After < f.Offset && (f.Offset <= u.UpTo || f.represents != nil)
-		if f.Event == "" && hasTombstone {
-			all = append(all, Holder{u.Kind, u.Name, reason})
-		}
-	}
-	return all
 }

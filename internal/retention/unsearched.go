@@ -10,6 +10,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A search cannot match removed events, so their copies are found from the resources that depend on their topic.
@@ -26,21 +27,21 @@ type Dependent struct {
 
 // Copies lists the places that may have data of a topic's events.
 type Copies struct {
-	Holders []Holder
+	Holders []receipt.Holder
 	// Stalled names the subscriptions that have such data until they deliver again.
 	Stalled []string
 	// Outputs names the topics that may be derived from it, also indirectly. It is nil if they are unknown.
 	Outputs []string
 	// Former has the derived topics that no source keeps up to date, and that may have missed earlier tombstones.
-	Former []Holder
+	Former []receipt.Holder
 
 	direct int // the number of first Holders that depend on the topic itself
 }
 
 // Unreached returns the holder for a place that has received a topic's events, but no tombstone for them. Owners' records
 // store its reason, by which it is recognized later.
-func Unreached(kind, name, topic string) Holder {
-	return Holder{kind, name, "may have data from topic " + topic + " that the erasure does not reach; delete it there"}
+func Unreached(kind, name, topic string) receipt.Holder {
+	return receipt.NewHolder(kind, name, "may have data from topic "+topic+" that the erasure does not reach; delete it there")
 }
 
 // CopiesOf returns the copies in everything that depends on a topic, directly or through derived topics. If erased is
@@ -67,14 +68,14 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 			case !in.erased:
 				c.Holders = append(c.Holders, Unreached(d.Kind, d.Name, topic))
 			case d.Residue != "":
-				c.Holders = append(c.Holders, Holder{d.Kind, d.Name, d.Residue})
+				c.Holders = append(c.Holders, receipt.NewHolder(d.Kind, d.Name, d.Residue))
 			case d.Stalled:
 				c.Stalled = append(c.Stalled, d.Name)
 			}
 		}
 		outputs, err := s.o.Lineage.outputs(ctx, in.topic, nil, time.Time{})
 		if err != nil {
-			c.Holders = append(c.Holders, Holder{HolderTopic, "*", "some topics could not be checked for derived events"})
+			c.Holders = append(c.Holders, topicHolder("*", "some topics could not be checked for derived events"))
 			c.Outputs = nil
 		}
 		for _, o := range outputs {
@@ -87,10 +88,10 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 				c.Outputs = append(c.Outputs, o.topic)
 			}
 			if !next.erased {
-				c.Holders = append(c.Holders, Unreached(HolderTopic, o.topic, topic))
+				c.Holders = append(c.Holders, Unreached(receipt.HolderTopic, o.topic, topic))
 			} else if !o.followed {
 				const lost = "has lost its source, and may have copies of streams that were removed earlier; see gesta erasures "
-				c.Former = append(c.Former, Holder{HolderTopic, o.topic, lost + topic})
+				c.Former = append(c.Former, topicHolder(o.topic, lost+topic))
 			}
 		}
 		if i == 0 {
@@ -101,7 +102,7 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 }
 
 // addIndirectCopies adds the dependents of a topic's derived topics to its receipts.
-func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, all []eraseResult, receipts []*gestav1.Erasure) {
+func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, all []receipt.Record, receipts []*gestav1.Erasure) {
 	found := map[string]Copies{}
 	for i, e := range receipts {
 		hasTombstone := e.GetEventId() == ""
@@ -119,7 +120,7 @@ func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, all []er
 
 // addRemainingCopies adds to each receipt the dependents of the former derived topics that may still have its events.
 func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, receipts []*gestav1.Erasure) {
-	found := map[string][]Holder{}
+	found := map[string][]receipt.Holder{}
 	for i, e := range receipts {
 		for _, topic := range topics[i] {
 			if _, known := found[topic]; !known {
@@ -127,7 +128,7 @@ func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, re
 				found[topic] = s.copiesOf(ctx, topic, false, []string{}).Holders
 			}
 			for _, h := range found[topic] {
-				if h.Kind != HolderSource { // its topic is named
+				if h.Kind != receipt.HolderSource { // its topic is named
 					addUnlessNamed(e, h)
 				}
 			}
@@ -136,7 +137,7 @@ func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, re
 }
 
 // addUnlessNamed adds a holder to a receipt that does not name it yet.
-func addUnlessNamed(e *gestav1.Erasure, h Holder) {
+func addUnlessNamed(e *gestav1.Erasure, h receipt.Holder) {
 	same := func(named *gestav1.ErasureHolder) bool { return named.GetKind() == h.Kind && named.GetName() == h.Name }
 	if !slices.ContainsFunc(e.Holders, same) {
 		e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
@@ -149,7 +150,7 @@ type Deletions struct {
 	Recorded bool
 	// KeyedEvents and KeylessEvents are set if such events have been erased individually, which notifies no reader.
 	KeyedEvents, KeylessEvents bool
-	Oldest                     Oldest
+	Oldest                     receipt.Oldest
 	// Last is set only by ExpediteTopic.
 	Last []event.Erasure
 
@@ -162,12 +163,12 @@ type Deletions struct {
 // of a derived topic.
 func (d *Deletions) LostStreams() bool { return d.deleted }
 
-func (d *Deletions) add(f *eraseResult) {
-	if since := copiesSince(&f.Erasure); !d.Recorded || since.Before(d.Oldest.Event) {
+func (d *Deletions) add(f *receipt.Record) {
+	if since := receipt.CopiesSince(&f.Erasure); !d.Recorded || since.Before(d.Oldest.Event) {
 		d.Oldest.Event = since
 	}
 	if f.Event == "" {
-		deleted := f.deletionTime()
+		deleted := f.DeletionTime()
 		d.Oldest.Deletion = earlier(deleted, cmp.Or(d.Oldest.Deletion, deleted))
 	}
 	d.Recorded = true
@@ -186,7 +187,7 @@ func (d *Deletions) add(f *eraseResult) {
 
 // Deletions returns the summary of a topic's records. Unlike ExpediteTopic, it changes nothing.
 func (s *Erasures) Deletions(ctx context.Context, topic string) (d Deletions, _ error) {
-	err := s.eachRecord(ctx, topic, nil, func(f *eraseResult) bool {
+	err := s.eachRecord(ctx, topic, nil, func(f *receipt.Record) bool {
 		d.add(f)
 		return true
 	})
@@ -206,7 +207,7 @@ func (s *Erasures) addInputDeletions(ctx context.Context, d Deletions, path ...s
 				break
 			}
 			var input Deletions
-			err := s.eachRecord(ctx, topic, keys, func(f *eraseResult) bool {
+			err := s.eachRecord(ctx, topic, keys, func(f *receipt.Record) bool {
 				input.add(f)
 				return !input.deleted
 			})

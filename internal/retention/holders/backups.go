@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // repositoryTimeout limits how long an erasure receipt waits for the repositories of the backups.
@@ -21,7 +21,7 @@ const repositoryTimeout = 5 * time.Second
 const timelinesTimeout = time.Second
 
 // BackupCopies returns what each backup can restore, for erasure receipts.
-func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
+func (f *Finder) BackupCopies(ctx context.Context) (all []receipt.Backup) {
 	stalled := map[string]string{}
 	for _, b := range f.StalledBackups(ctx) {
 		stalled[b.Name] = b.Stalled
@@ -30,7 +30,7 @@ func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 	defer cancel()
 	declared, _, _ := f.meta.Resources(resource.KindBackup)
 	for i := range declared {
-		b := retention.Backup{Name: declared[i].Name, Stalled: stalled[declared[i].Name], Forked: f.forkTime()}
+		b := receipt.Backup{Name: declared[i].Name, Stalled: stalled[declared[i].Name], Forked: f.forkTime()}
 		b.Lifetime, b.Timelines, b.Err = f.timelinesOf(ctx, &declared[i])
 		all = append(all, b)
 	}
@@ -54,7 +54,7 @@ func (f *Finder) BackupsWithOldTimelines(ctx context.Context) (names []string) {
 	declared, _, _ := f.meta.Resources(resource.KindBackup)
 	for i := range declared {
 		_, timelines, err := f.timelinesOf(ctx, &declared[i])
-		if err != nil || slices.ContainsFunc(timelines, func(t retention.Timeline) bool { return !t.Current }) {
+		if err != nil || slices.ContainsFunc(timelines, func(t receipt.Timeline) bool { return !t.Current }) {
 			names = append(names, declared[i].Name)
 		}
 	}
@@ -66,7 +66,7 @@ func (f *Finder) hasForked() bool {
 	return slices.ContainsFunc(f.meta.Shards(), func(s meta.Shard) bool { return len(s.Forks) > 0 })
 }
 
-// forkTime returns the value of retention.Backup.Forked. A restore forks all shards, so the first one represents them.
+// forkTime returns the value of receipt.Backup.Forked. A restore forks all shards, so the first one represents them.
 func (f *Finder) forkTime() time.Time {
 	shards := f.meta.Shards()
 	if len(shards) == 0 || len(shards[0].Forks) == 0 {
@@ -77,7 +77,7 @@ func (f *Finder) forkTime() time.Time {
 }
 
 // StalledBackups returns the name and state of each backup that is not uploading.
-func (f *Finder) StalledBackups(ctx context.Context) (all []retention.Backup) {
+func (f *Finder) StalledBackups(ctx context.Context) (all []receipt.Backup) {
 	if declared, _, _ := f.meta.Resources(resource.KindBackup); len(declared) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (f *Finder) StalledBackups(ctx context.Context) (all []retention.Backup) {
 	for _, b := range list.GetBackups() {
 		switch b.GetState() {
 		case backup.Paused, backup.Retrying, backup.Diverged:
-			all = append(all, retention.Backup{Name: b.GetName(), Stalled: b.GetState()})
+			all = append(all, receipt.Backup{Name: b.GetName(), Stalled: b.GetState()})
 		}
 	}
 	return all
@@ -102,7 +102,7 @@ func (f *Finder) writtenTimeline(name string) string {
 }
 
 // timelinesOf reads the timelines of a backup, and returns how long the current one keeps erased data.
-func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetime time.Duration, all []retention.Timeline, err error) {
+func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetime time.Duration, all []receipt.Timeline, err error) {
 	spec, err := r.Backup()
 	if err != nil {
 		return 0, nil, err
@@ -110,16 +110,16 @@ func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetim
 	written := f.writtenTimeline(r.Name)
 	list, err := f.o.Backups.StoredTimelines(ctx, r.Name)
 	for _, m := range list {
-		t := retention.Timeline{ID: m.GetId(), Current: m.GetCurrent(), Points: map[string]time.Time{}}
+		t := receipt.Timeline{ID: m.GetId(), Current: m.GetCurrent(), Points: map[string]time.Time{}}
 		for _, p := range m.GetRanges() {
-			t.Ranges = append(t.Ranges, retention.Period{From: p.GetFrom().AsTime(), To: p.GetTo().AsTime()})
+			t.Ranges = append(t.Ranges, receipt.Period{From: p.GetFrom().AsTime(), To: p.GetTo().AsTime()})
 		}
 		for _, p := range m.GetPoints() {
 			t.Points[p.GetName()] = p.GetTime().AsTime()
 		}
 		all = append(all, t)
 	}
-	if err == nil && written != "" && !slices.ContainsFunc(all, func(t retention.Timeline) bool { return t.ID == written }) {
+	if err == nil && written != "" && !slices.ContainsFunc(all, func(t receipt.Timeline) bool { return t.ID == written }) {
 		return 0, nil, fmt.Errorf("timeline %s is missing", written)
 	}
 	return repository.Policy{Window: time.Duration(spec.Keep.Window)}.Lifetime(), all, err

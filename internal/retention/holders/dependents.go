@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -24,14 +25,14 @@ func (f *Finder) Dependents(ctx context.Context) func(topic string) []retention.
 	sources, _, _ := f.meta.Resources(resource.KindSource)
 	for _, r := range sources {
 		if s, err := r.Source(); err == nil && s.Events != nil {
-			d := retention.Dependent{Kind: retention.HolderSource, Name: r.Name, Residue: derivedResidualData(s)}
+			d := retention.Dependent{Kind: receipt.HolderSource, Name: r.Name, Residue: derivedResidualData(s)}
 			all = append(all, dependent{d, s.Events.Reads})
 		}
 	}
 	views, _, _ := f.meta.Resources(resource.KindView)
 	for _, r := range views {
 		if v, err := r.View(); err == nil {
-			d := retention.Dependent{Kind: retention.HolderView, Name: r.Name}
+			d := retention.Dependent{Kind: receipt.HolderView, Name: r.Name}
 			all = append(all, dependent{d, func(topic string) bool { return topic == v.Topic }})
 		}
 	}
@@ -61,7 +62,7 @@ func (f *Finder) subscriptionDependents(ctx context.Context) (all []dependent) {
 			continue
 		}
 		d := retention.Dependent{
-			Kind: retention.HolderSubscription, Name: r.Name, Residue: residualData(r.Name, s),
+			Kind: receipt.HolderSubscription, Name: r.Name, Residue: residualData(r.Name, s),
 			Stalled: r.Paused || stalled[r.Name] || unknown != nil,
 		}
 		all = append(all, dependent{d, s.Reads})

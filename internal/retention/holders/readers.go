@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/derived"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
@@ -98,10 +99,10 @@ func beforeNextInput(ctx context.Context, log retention.Log, scope derivedScope,
 }
 
 // unknownReaders returns a reader for each shard that represents the subscriptions that could not be listed.
-func unknownReaders(shards []uint32, cause error) (all []retention.Reader) {
+func unknownReaders(shards []uint32, cause error) (all []receipt.Reader) {
 	for _, shard := range shards {
-		all = append(all, retention.Reader{
-			Kind: retention.HolderSubscription, Name: "*", Shard: shard, Offset: math.MaxUint64,
+		all = append(all, receipt.Reader{
+			Kind: receipt.HolderSubscription, Name: "*", Shard: shard, Offset: math.MaxUint64,
 			Reads:   func(string) bool { return true },
 			Residue: "the subscriptions could not be listed, so check again later: " + cause.Error(),
 		})
@@ -110,7 +111,7 @@ func unknownReaders(shards []uint32, cause error) (all []retention.Reader) {
 }
 
 // ErasureReaders returns the subscriptions and derived topics that may have read erased events.
-func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []retention.Reader) {
+func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []receipt.Reader) {
 	list, err := f.o.Consumers.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
 	if err != nil {
 		all = unknownReaders(shards, err)
@@ -134,8 +135,8 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 		for _, h := range l.GetHeld() {
 			parked[h.GetTopic()] = append(parked[h.GetTopic()], h.GetKey())
 		}
-		all = append(all, retention.Reader{
-			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residue,
+		all = append(all, receipt.Reader{
+			Kind: receipt.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Residue: residue,
 			Restarted: restarted, Remedy: skippedDeletionRemedy(r.Name, spec), Parked: parked,
 		})
 	}
@@ -158,8 +159,8 @@ func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []ret
 				}
 			}
 			for _, scope := range scopes {
-				all = append(all, retention.Reader{
-					Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: scope.offset, Reads: scope.reads, Residue: derivedResidualData(s),
+				all = append(all, receipt.Reader{
+					Kind: receipt.HolderSource, Name: declared[i].Name, Shard: shard, Offset: scope.offset, Reads: scope.reads, Residue: derivedResidualData(s),
 				})
 			}
 		}

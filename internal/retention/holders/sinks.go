@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/subscription/rowscope"
 )
 
@@ -18,7 +19,7 @@ import (
 type SinkResidue func(ctx context.Context, exists func(subscription string) bool) map[string]string
 
 // SinkFiles returns the sinks' files on this node that may contain erased data.
-func (f *Finder) SinkFiles(ctx context.Context) (all []retention.Holder) {
+func (f *Finder) SinkFiles(ctx context.Context) (all []receipt.Holder) {
 	if f.o.SinkResidue == nil {
 		return nil
 	}
@@ -27,14 +28,14 @@ func (f *Finder) SinkFiles(ctx context.Context) (all []retention.Holder) {
 		return slices.ContainsFunc(declared, func(r resource.Resource) bool { return r.ID == id })
 	})
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		all = append(all, retention.Holder{Kind: retention.HolderFile, Name: name, Reason: "on node " + f.o.Host.Identity().Node + ": " + files[name]})
+		all = append(all, receipt.Holder{Kind: receipt.HolderFile, Name: name, Reason: "on node " + f.o.Host.Identity().Node + ": " + files[name]})
 	}
 	return all
 }
 
 // formerSinks returns a reader for each retained earlier version of a subscription. It reads the topics whose
 // tombstones no longer reach that version's destination or keys.
-func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader) {
+func formerSinks(r *resource.Resource, shards []uint32) (all []receipt.Reader) {
 	current, err := r.Subscription()
 	if err != nil {
 		return nil
@@ -60,8 +61,8 @@ func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader)
 				"unless the subscription has been rebuilt since, "+skippedDeletionRemedy(r.Name, current)
 		}
 		for _, shard := range shards {
-			all = append(all, retention.Reader{
-				Kind: retention.HolderSink, Name: fmt.Sprintf("%s (%s)", r.Name, name), Shard: shard, Offset: math.MaxUint64,
+			all = append(all, receipt.Reader{
+				Kind: receipt.HolderSink, Name: fmt.Sprintf("%s (%s)", r.Name, name), Shard: shard, Offset: math.MaxUint64,
 				Reads:   func(topic string) bool { return former.Reads(topic) && (moved || !current.Reads(topic)) },
 				Residue: residue,
 			})

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // coverage describes the events that a search could not read, at the time when it ended.
@@ -24,7 +25,7 @@ type coverage struct {
 	// TypeConflict is the result of Options.TypeConflict.
 	TypeConflict string `json:"type_conflict,omitempty"`
 	// NewestRemovals has, by shard, what the views of the topic's events must apply; see eventviews.go. Release 0.6 drops it.
-	NewestRemovals map[uint32]retention.RemovalMark `json:"newest_removals,omitempty"`
+	NewestRemovals map[uint32]receipt.RemovalMark `json:"newest_removals,omitempty"`
 }
 
 const maxOutputs = 16
@@ -110,13 +111,13 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 }
 
 // limitHolders replaces the holders that exceed a size in JSON with one that stands for all.
-func limitHolders(all []retention.Holder, room int) []retention.Holder {
+func limitHolders(all []receipt.Holder, room int) []receipt.Holder {
 	const overhead = len(`{"Kind":"","Name":"","Reason":""},`)
 	for i, h := range all {
 		room -= overhead + len(h.Kind) + len(h.Name) + len(h.Reason)
 		if room < 0 {
 			const reason = "too many places may have copies to list them; check everything that reads the ownership's topics"
-			return append(all[:i], retention.Holder{Kind: retention.HolderTopic, Name: "*", Reason: reason})
+			return append(all[:i], receipt.Holder{Kind: receipt.HolderTopic, Name: "*", Reason: reason})
 		}
 	}
 	return all
@@ -202,24 +203,24 @@ func (s *Service) coverOldSearch(ctx context.Context, q *search) error {
 }
 
 // unsearchedCopies returns the places that may have data from the events that a search could not read.
-func (s *Service) unsearchedCopies(ctx context.Context, q *search) []retention.Holder {
+func (s *Service) unsearchedCopies(ctx context.Context, q *search) []receipt.Holder {
 	if len(q.Coverage.Losses) == 0 {
 		return nil
 	}
 	if len(q.Coverage.removals()) == 0 { // snapshots and views were rewound with the log
-		isView := func(h retention.Holder) bool { return h.Kind == retention.HolderView }
+		isView := func(h receipt.Holder) bool { return h.Kind == receipt.HolderView }
 		return slices.DeleteFunc(s.allCopies(ctx, q.Topic), isView)
 	}
-	topic := retention.Holder{
-		Kind: retention.HolderTopic, Name: q.Topic,
+	topic := receipt.Holder{
+		Kind: receipt.HolderTopic, Name: q.Topic,
 		Reason: "its entities' snapshots, their timers and actions, and log files that have not been rewritten may have " +
 			"data from removed events; erase the owner's other streams by key",
 	}
-	return append([]retention.Holder{topic}, s.allCopies(ctx, q.Topic)...)
+	return append([]receipt.Holder{topic}, s.allCopies(ctx, q.Topic)...)
 }
 
 // unattributedCopies returns the places that may have data from the streams whose owners a search may have missed.
-func (s *Service) unattributedCopies(ctx context.Context, q *search) []retention.Holder {
+func (s *Service) unattributedCopies(ctx context.Context, q *search) []receipt.Holder {
 	lacksOwners := q.Attribution != nil && len(q.Attribution.Unowned)+len(q.ineffectiveParts()) > 0
 	if !lacksOwners && q.Coverage.TypeConflict == "" && q.Unchecked == "" {
 		return nil
@@ -228,12 +229,12 @@ func (s *Service) unattributedCopies(ctx context.Context, q *search) []retention
 }
 
 // allCopies returns the backups, and everything that depends on a topic.
-func (s *Service) allCopies(ctx context.Context, topic string) (all []retention.Holder) {
+func (s *Service) allCopies(ctx context.Context, topic string) (all []receipt.Holder) {
 	backups, _, _ := s.Meta.Resources(resource.KindBackup)
 	for _, b := range backups {
 		reason := "may have events of topic " + topic + " that the search missed, " +
 			"also in restore points, old timelines and former repositories"
-		all = append(all, retention.Holder{Kind: retention.HolderBackup, Name: b.Name, Reason: reason})
+		all = append(all, receipt.Holder{Kind: receipt.HolderBackup, Name: b.Name, Reason: reason})
 	}
 	return append(all, s.Erasures.CopiesOf(ctx, topic, false).Holders...)
 }

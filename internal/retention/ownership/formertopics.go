@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // addFormerTopics names the topics that only earlier requests have searched. The newest request has replaced the record
@@ -21,7 +21,7 @@ func (s *Service) addFormerTopics(ctx context.Context, p *report, r *record) err
 			return err
 		}
 		if exists || s.Erasures.HasExternalSource(topic) {
-			p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderTopic, Name: topic, Reason: reason})
+			p.holders = addHolder(p.holders, receipt.Holder{Kind: receipt.HolderTopic, Name: topic, Reason: reason})
 		}
 	}
 	return nil

@@ -15,19 +15,19 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // receiptTimeout limits the time for collecting the parts of a receipt.
 const receiptTimeout = time.Minute
 
 // states lists the states of an erasure, least advanced first.
-var states = []string{retention.StateRequested, retention.StateRemoved, retention.StateErased}
+var states = []string{receipt.StateRequested, receipt.StateRemoved, receipt.StateErased}
 
 // report is a receipt or a preview under construction.
 type report struct {
 	*gestav1.OwnerErasure
-	holders  []retention.Holder
+	holders  []receipt.Holder
 	warnings []notice.Notice
 }
 
@@ -50,7 +50,7 @@ func (p *report) count(totals *gestav1.OwnerErasureTopic, t target, events uint6
 }
 
 // addRecorded adds holders from a record. They may be outdated, so it marks those that the report has not confirmed.
-func (p *report) addRecorded(holders []retention.Holder) {
+func (p *report) addRecorded(holders []receipt.Holder) {
 	for _, h := range holders {
 		marked := h
 		marked.Reason += " (as of the erasure; this may have changed)"
@@ -73,7 +73,7 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	ctx, cancel := withinDeadline(ctx, receiptTimeout)
 	defer cancel()
 	p := &report{holders: slices.Clone(r.Request.Refused), OwnerErasure: &gestav1.OwnerErasure{
-		Ownership: r.Ownership, Owner: r.Owner, State: retention.StateErased, Requested: timestamppb.New(r.Request.Time),
+		Ownership: r.Ownership, Owner: r.Owner, State: receipt.StateErased, Requested: timestamppb.New(r.Request.Time),
 		MustRepeat: r.Request.Finished && r.Request.hasGaps(),
 	}}
 	if r.Request.Subject != "" {
@@ -90,7 +90,7 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	s.addUnnotified(ctx, p, r)
 	s.addSinkWarnings(p)
 	if err != nil || !r.Request.Finished || p.MustRepeat {
-		p.State = retention.StateRequested
+		p.State = receipt.StateRequested
 	}
 	p.MustRepeat = p.MustRepeat || err == nil && r.Request.awaitsSource()
 	return p.message()
@@ -120,7 +120,7 @@ func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
 	for _, name := range r.Stalled {
 		if _, exists := s.Meta.Resource(resource.KindSubscription, name); !exists {
 			const reason = "was stalled during the erasure, and no longer exists; unless it caught up, delete the data manually"
-			p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderSubscription, Name: name, Reason: reason})
+			p.holders = addHolder(p.holders, receipt.Holder{Kind: receipt.HolderSubscription, Name: name, Reason: reason})
 		}
 	}
 }
@@ -195,12 +195,12 @@ func (r result) after(earlier result) result {
 func (s *Service) addErasures(
 	ctx context.Context, p *report, totals *gestav1.OwnerErasureTopic, results map[target]result, outputs []string,
 ) (lost bool, _ error) {
-	var parts []retention.Part
+	var parts []receipt.Part
 	for t, stored := range results {
-		part := retention.Part{Key: t.Key, Event: t.Event, End: stored.End, Events: stored.Events, Since: stored.Since}
+		part := receipt.Part{Key: t.Key, Event: t.Event, End: stored.End, Events: stored.Events, Since: stored.Since}
 		parts = append(parts, part)
 	}
-	slices.SortFunc(parts, func(a, b retention.Part) int {
+	slices.SortFunc(parts, func(a, b receipt.Part) int {
 		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Event, b.Event))
 	})
 	receipts, err := s.Erasures.Receipts(ctx, totals.Topic, parts, outputs)
@@ -238,13 +238,13 @@ func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error 
 	}
 	receipts, err := s.Erasures.Receipts(ctx, q.Topic, parts, nil)
 	for _, e := range receipts {
-		pending := e != nil && e.GetState() != retention.StateErased
+		pending := e != nil && e.GetState() != receipt.StateErased
 		if pending {
-			p.limitState(retention.StateRemoved)
+			p.limitState(receipt.StateRemoved)
 		}
 		for _, h := range e.GetHolders() {
-			delays := pending && (h.GetKind() == retention.HolderNode || h.GetKind() == retention.HolderSource)
-			if delays || h.GetKind() == retention.HolderBackup || h.GetKind() == retention.HolderRemovedNode {
+			delays := pending && (h.GetKind() == receipt.HolderNode || h.GetKind() == receipt.HolderSource)
+			if delays || h.GetKind() == receipt.HolderBackup || h.GetKind() == receipt.HolderRemovedNode {
 				p.holders = addHolder(p.holders, holderOf(h))
 			} else if e.GetEventId() == "" {
 				p.addReader(q.Topic, holderOf(h))
@@ -256,9 +256,9 @@ func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error 
 
 // addReader adds the holder of an earlier deletion if it is a reader that the report lacks. It replaces the reason,
 // which may have another person's key.
-func (p *report) addReader(topic string, h retention.Holder) {
-	isReader := h.Kind == retention.HolderSubscription || h.Kind == retention.HolderSource
-	same := func(known retention.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
+func (p *report) addReader(topic string, h receipt.Holder) {
+	isReader := h.Kind == receipt.HolderSubscription || h.Kind == receipt.HolderSource
+	same := func(known receipt.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
 	if isReader && !slices.ContainsFunc(p.holders, same) {
 		h.Reason = "may have the owner's data from streams that were removed earlier; see gesta erasures " + topic
 		p.holders = append(p.holders, h)

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -44,9 +44,9 @@ type record struct {
 	Stored int `json:"stored"`
 	Erased int `json:"erased"`
 	// Holders has the copies that only the response to an erasure could name.
-	Holders []retention.Holder `json:"holders,omitempty"`
+	Holders []receipt.Holder `json:"holders,omitempty"`
 	// Copies has the places that no tombstone reaches, as the end of each search found them.
-	Copies []retention.Holder `json:"copies,omitempty"`
+	Copies []receipt.Holder `json:"copies,omitempty"`
 	// Stalled names the subscriptions that were not delivering when a search ended.
 	Stalled []string `json:"stalled,omitempty"`
 	// Former has the deletions that earlier requests have covered, in topics that the newest one does not search.
@@ -80,16 +80,16 @@ type request struct {
 	Searches []search `json:"searches"`
 	// Unscheduled counts the first batches, from earlier requests, whose copies have yet to get this one's deadline.
 	// Delayed has the topics that have missed it so far. Release 0.5 drops both.
-	Unscheduled int                `json:"unscheduled,omitempty"`
-	Delayed     []retention.Holder `json:"delayed,omitempty"`
+	Unscheduled int              `json:"unscheduled,omitempty"`
+	Delayed     []receipt.Holder `json:"delayed,omitempty"`
 	// Next is the index of the search at which the current pass continues. Found is set if that pass has found anything.
 	Next     int  `json:"next"`
 	Found    bool `json:"found,omitempty"`
 	Finished bool `json:"finished,omitempty"`
 	// Refused has the events that could not be erased.
-	Refused []retention.Holder `json:"refused,omitempty"`
+	Refused []receipt.Holder `json:"refused,omitempty"`
 	// Copies has the places with data that could not be attributed. A corrected request replaces them.
-	Copies []retention.Holder `json:"copies,omitempty"`
+	Copies []receipt.Holder `json:"copies,omitempty"`
 	// Ended is when the search finished. If Repeated is set, a restore has repeated the request, and Time and Ended
 	// are those of the original.
 	Ended    time.Time `json:"ended,omitzero"`
@@ -105,9 +105,9 @@ type search struct {
 	// Unchecked describes the first event whose owners could not be determined.
 	Unchecked string `json:"unchecked,omitempty"`
 	// Deletions is the result of retention.Erasures.ExpediteTopic.
-	Deletions []retention.Part `json:"deletions,omitempty"`
+	Deletions []receipt.Part `json:"deletions,omitempty"`
 	// Oldest is part of that result. Release 0.5 drops it, which makes it unknown.
-	Oldest retention.Oldest `json:"oldest,omitzero"`
+	Oldest receipt.Oldest `json:"oldest,omitzero"`
 	// Reimport has the sources that may ingest the owner's events again. Release 0.5 drops it.
 	Reimport []string `json:"reimport,omitempty"`
 	// Attribution is set when the search starts, and Coverage when it ends. Release 0.5 drops both.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A search cannot find the events that a rewound source has yet to import again. The request therefore stays incomplete
@@ -49,7 +49,7 @@ func (p *report) addReimports(q *search) {
 	reason := "may import the owner's events into topic " + q.Topic + " again after a recovery or restore; " +
 		"once it has caught up or been deleted, repeat the request"
 	for _, source := range q.Reimport {
-		p.limitState(retention.StateRemoved)
-		p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderSource, Name: source, Reason: reason})
+		p.limitState(receipt.StateRemoved)
+		p.holders = addHolder(p.holders, receipt.Holder{Kind: receipt.HolderSource, Name: source, Reason: reason})
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -224,8 +224,8 @@ func (s *Service) stepUntil(ctx context.Context, key string, done func(*record) 
 		if failure == nil {
 			continue
 		}
-		r.Request.Refused = addHolder(r.Request.Refused, retention.Holder{
-			Kind: retention.HolderTopic, Name: "*",
+		r.Request.Refused = addHolder(r.Request.Refused, receipt.Holder{
+			Kind: receipt.HolderTopic, Name: "*",
 			Reason: fmt.Sprintf("the erasure failed after a restore: %v; repeat the request", failure),
 		})
 		if r.Erased < r.Stored {

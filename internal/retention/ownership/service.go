@@ -25,6 +25,7 @@ import (
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -39,14 +40,14 @@ const (
 // Eraser erases streams and events. retention.Erasures implements it.
 type Eraser interface {
 	Erase(context.Context, *gestav1.EraseRequest) (*gestav1.EraseResponse, error)
-	Receipts(ctx context.Context, topic string, parts []retention.Part, outputs []string) ([]*gestav1.Erasure, error)
+	Receipts(ctx context.Context, topic string, parts []receipt.Part, outputs []string) ([]*gestav1.Erasure, error)
 	Deletions(ctx context.Context, topic string) (retention.Deletions, error)
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
-	UpdatedViews(ctx context.Context, topic string, views []string, marks map[uint32]retention.RemovalMark) []string
+	UpdatedViews(ctx context.Context, topic string, views []string, marks map[uint32]receipt.RemovalMark) []string
 	SinkWarnings(topic string) []notice.Notice
-	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []notice.Notice)
+	Unshipped(ctx context.Context, requested time.Time) ([]receipt.Holder, []notice.Notice)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
-	RescheduleCopies(ctx context.Context, topic string, keys []string) []retention.Holder
+	RescheduleCopies(ctx context.Context, topic string, keys []string) []receipt.Holder
 	HasExternalSource(topic string) bool
 	RewoundSources(topic string, restoring bool) []string
 	PendingReimports(ctx context.Context, topic string, earlier []string) ([]string, error)
@@ -61,7 +62,7 @@ type Options struct {
 	Losses   retention.Losses
 	Schemas  func() event.SchemaView
 	// NewestRemoval returns a shard's newest removal, including every one that precedes the call.
-	NewestRemoval func(ctx context.Context, shard uint32) (retention.RemovalMark, error)
+	NewestRemoval func(ctx context.Context, shard uint32) (receipt.RemovalMark, error)
 	Authorize     func(caller admin.Caller, action authz.Action, topic []byte) error
 	CallPeers     peer.Broadcaster
 	Limits        *limits.Limits

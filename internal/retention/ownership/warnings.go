@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/notice"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // warn adds a warning with a formatted text.
@@ -74,7 +74,7 @@ func (p *report) addAttribution(q *search, a *attribution) {
 	}
 	if a.Sampled {
 		reason := "its older streams may lack an owner's tag" + sample
-		p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderTopic, Name: q.Topic, Reason: reason})
+		p.holders = addHolder(p.holders, receipt.Holder{Kind: receipt.HolderTopic, Name: q.Topic, Reason: reason})
 	}
 	for _, part := range q.ineffectiveParts() {
 		p.warn(notice.ExpressionWithoutOwner, "%s names no owner in any event of topic %s%s; "+

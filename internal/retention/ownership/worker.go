@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -27,9 +28,6 @@ const (
 	// pollInterval is how often the worker retries, and looks for requests of which it was not notified.
 	pollInterval = 2 * time.Second
 )
-
-// holderEvent is the kind of holder that describes an event that could not be erased.
-const holderEvent = "event"
 
 // worker executes the requests during one term.
 type worker struct {
@@ -205,7 +203,7 @@ func (s *Service) expediteDeletions(ctx context.Context, q *search, now bool) (d
 	}
 	q.Oldest = d.Oldest
 	for _, e := range d.Last {
-		part := retention.Part{Key: e.Key, Event: e.Event, End: e.End, Events: e.Events, Since: e.Since}
+		part := receipt.Part{Key: e.Key, Event: e.Event, End: e.End, Events: e.Events, Since: e.Since}
 		q.Deletions = append(q.Deletions, part)
 	}
 	return d, nil
@@ -224,7 +222,7 @@ func (s *Service) rescheduleCopies(ctx context.Context, r *record) error {
 		q.Delayed = addHolders(q.Delayed, s.Erasures.RescheduleCopies(ctx, b.Topic, keys)...)
 	}
 	if q.Unscheduled == 0 {
-		r.Holders = slices.DeleteFunc(r.Holders, retention.Holder.IsDelayedCopy)
+		r.Holders = slices.DeleteFunc(r.Holders, retention.IsDelayedCopy)
 		r.Holders = addHolders(r.Holders, q.Delayed...)
 		q.Delayed = nil
 	}
@@ -295,9 +293,9 @@ func (s *Service) erase(ctx context.Context, r *record, b *batch, keys, events [
 	return nil // otherwise the target is gone, or an earlier attempt has erased it
 }
 
-func refusedEvent(topic, id string) retention.Holder {
-	return retention.Holder{
-		Kind: holderEvent, Name: topic + " " + id,
+func refusedEvent(topic, id string) receipt.Holder {
+	return receipt.Holder{
+		Kind: receipt.HolderEvent, Name: topic + " " + id,
 		Reason: "the newest event without a key cannot be erased; append another one to the topic, and repeat the request",
 	}
 }
@@ -319,7 +317,7 @@ func (b *batch) noteResults(all []*gestav1.Erasure) {
 // noteErasures records the holders of new erasures. It fails while a search could still find their events.
 func (r *record) noteErasures(all []*gestav1.Erasure) error {
 	for _, e := range all {
-		if e.GetState() == retention.StateRequested {
+		if e.GetState() == receipt.StateRequested {
 			return errs.New(errs.Busy, "the erased events of topic %s are not hidden yet", e.GetTopic())
 		}
 		for _, h := range e.GetHolders() {
@@ -329,11 +327,11 @@ func (r *record) noteErasures(all []*gestav1.Erasure) error {
 	return nil
 }
 
-func holderOf(h *gestav1.ErasureHolder) retention.Holder {
-	return retention.Holder{Kind: h.GetKind(), Name: h.GetName(), Reason: h.GetReason()}
+func holderOf(h *gestav1.ErasureHolder) receipt.Holder {
+	return receipt.Holder{Kind: h.GetKind(), Name: h.GetName(), Reason: h.GetReason()}
 }
 
-func addHolders(all []retention.Holder, more ...retention.Holder) []retention.Holder {
+func addHolders(all []receipt.Holder, more ...receipt.Holder) []receipt.Holder {
 	for _, h := range more {
 		all = addHolder(all, h)
 	}
@@ -345,9 +343,9 @@ const omittedReasons = "may have data for further reasons, which are too many to
 
 // addHolder adds a holder to a set. Beyond maxHolders, a place that the set has only gains omittedReasons. A delayed copy
 // keeps its reason, by which it is removed later.
-func addHolder(all []retention.Holder, h retention.Holder) []retention.Holder {
-	isSamePlace := func(known retention.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
-	isExcess := len(all) >= maxHolders && !h.IsDelayedCopy() && !slices.Contains(all, h)
+func addHolder(all []receipt.Holder, h receipt.Holder) []receipt.Holder {
+	isSamePlace := func(known receipt.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
+	isExcess := len(all) >= maxHolders && !retention.IsDelayedCopy(h) && !slices.Contains(all, h)
 	if isExcess && slices.ContainsFunc(all, isSamePlace) {
 		h.Reason = omittedReasons
 	}

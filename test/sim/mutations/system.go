@@ -183,19 +183,19 @@ var System = []Mutation{
 	},
 	{
 		Rule: "receipt: a later deletion reopens an owner's receipt",
-		File: "internal/retention/replaced.go",
+		File: "internal/retention/receipt/part.go",
 		Old:  "case f.Rewritten.End >= p.End:",
 		New:  "case false:",
 	},
 	{
 		Rule: "receipt: a later deletion changes an owner's totals",
-		File: "internal/retention/replaced.go",
+		File: "internal/retention/receipt/part.go",
 		Old:  "f.Events = p.Events",
 		New:  "_ = p",
 	},
 	{
 		Rule:   "receipt: a later deletion replaces a stream's receipt",
-		File:   "internal/retention/replaced.go",
+		File:   "internal/retention/receipt/record.go",
 		Old:    "f.Erasure = *request",
 		New:    "_ = request",
 		Test:   regressions,
@@ -203,7 +203,7 @@ var System = []Mutation{
 	},
 	{
 		Rule: "receipt: a backup that lacks the request is not reported",
-		File: "internal/retention/unshipped.go",
+		File: "internal/retention/receipt/unshipped.go",
 		Old:  "case !b.lacks(requested):",
 		New:  "case true:",
 	},

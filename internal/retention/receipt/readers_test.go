@@ -1,4 +1,4 @@
-package retention
+package receipt
 
 import (
 	"strings"
@@ -11,7 +11,7 @@ import (
 // TestReaderCopyReason checks when a receipt reports that a subscription may have a copy of the events.
 func TestReaderCopyReason(t *testing.T) {
 	requested := time.Unix(1_800_000_000, 500_000)
-	stream := eraseResult{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10, Requested: requested}, Shard: 3}
+	stream := Record{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10, Requested: requested}, Shard: 3}
 	repeated := stream
 	repeated.Deleted = requested.Add(-time.Hour)
 	single := stream
@@ -19,7 +19,7 @@ func TestReaderCopyReason(t *testing.T) {
 	reads := func(topic string) bool { return topic == "people" }
 	holds := map[string][]string{"people": {"1"}}
 	for _, c := range []struct {
-		of   *eraseResult
+		of   *Record
 		r    Reader
 		want string
 	}{

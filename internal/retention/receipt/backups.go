@@ -1,4 +1,4 @@
-package retention
+package receipt
 
 import (
 	"fmt"
@@ -41,7 +41,7 @@ const rewriteMargin = time.Hour
 // holders returns the parts of the backup that may contain an erasure's events.
 func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	add := func(format string, args ...any) {
-		all = append(all, Holder{HolderBackup, b.Name, fmt.Sprintf(format, args...)})
+		all = append(all, NewHolder(HolderBackup, b.Name, fmt.Sprintf(format, args...)))
 	}
 	if b.Err != nil {
 		add("may contain the events; its repository could not be read: %v", b.Err)
@@ -53,7 +53,7 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
 		until = e.Due.Add(rewriteMargin)
 	}
-	since := copiesSince(e)
+	since := CopiesSince(e)
 	for _, t := range b.Timelines {
 		if !t.Current {
 			// Without ranges, the timeline is incomplete or cannot be read.
@@ -80,8 +80,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	return all
 }
 
-// copiesSince returns the earliest time at which a backup may have copied an erasure's events, or zero if it is unknown.
-func copiesSince(e *event.Erasure) time.Time {
+// CopiesSince returns the earliest time at which a backup may have copied an erasure's events, or zero if it is unknown.
+func CopiesSince(e *event.Erasure) time.Time {
 	if followsRemoval(e) { // Since omits the events that the stream had already lost
 		return time.Time{}
 	}
@@ -97,3 +97,6 @@ func overlaps(all []Period, from, to time.Time) bool {
 func pointsIn(points map[string]time.Time, from, to time.Time) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(points)), func(name string) bool { return points[name].Before(from) || points[name].After(to) })
 }
+
+// followsRemoval reports whether a stream may have lost events before its erasure.
+func followsRemoval(e *event.Erasure) bool { return e.Event == "" && e.Events+1 < e.End }

@@ -1,7 +1,6 @@
-package retention
+package receipt
 
 import (
-	"context"
 	"slices"
 )
 
@@ -21,7 +20,7 @@ type ViewProgress struct {
 }
 
 // mayBeIn reports whether the files of a view may contain the erased events.
-func (f *eraseResult) mayBeIn(v ViewProgress) bool {
+func (f *Record) mayBeIn(v ViewProgress) bool {
 	if v.Topic == "" {
 		return v.AnyTopicUpTo[f.Shard] < max(f.Removal, 1)
 	}
@@ -36,20 +35,20 @@ func (f *eraseResult) mayBeIn(v ViewProgress) bool {
 
 // viewHolders returns the nodes whose views may still contain the erased events, except those that are listed already. A
 // node needs no replica to maintain views.
-func (o *clusterState) viewHolders(f *eraseResult, listed []Holder) (holders []Holder) {
-	for _, node := range o.viewNodes[f.Topic] {
+func (c *Cluster) viewHolders(f *Record, listed []Holder) (holders []Holder) {
+	for _, node := range c.ViewNodes[f.Topic] {
 		if slices.ContainsFunc(listed, func(h Holder) bool { return h.Name == node }) {
 			continue
 		}
-		there, answers := o.files[node]
+		there, answers := c.Nodes[node]
 		i := slices.IndexFunc(there.Views, f.mayBeIn)
 		switch {
 		case !answers:
-			holders = append(holders, Holder{HolderNode, node, "unreachable; it will erase the events from its views when it returns"})
+			holders = append(holders, NewHolder(HolderNode, node, "unreachable; it will erase the events from its views when it returns"))
 		case i >= 0 && there.Views[i].View != "":
-			holders = append(holders, Holder{HolderNode, node, "view " + there.Views[i].View + " is being updated; see gesta views describe"})
+			holders = append(holders, NewHolder(HolderNode, node, "view "+there.Views[i].View+" is being updated; see gesta views describe"))
 		case i >= 0:
-			holders = append(holders, Holder{HolderNode, node, "the files of its views are being cleared"})
+			holders = append(holders, NewHolder(HolderNode, node, "the files of its views are being cleared"))
 		}
 	}
 	return holders
@@ -63,14 +62,10 @@ type RemovalMark struct {
 
 // UpdatedViews returns those views of a topic's events whose files have applied the removals up to marks, by shard, on
 // every node. It returns none if a node does not answer.
-func (s *Erasures) UpdatedViews(ctx context.Context, topic string, views []string, marks map[uint32]RemovalMark) []string {
-	if s.o.ViewNodes == nil {
-		return nil
-	}
+func (c *Cluster) UpdatedViews(topic string, views []string, marks map[uint32]RemovalMark) []string {
 	updated := slices.Clone(views)
-	files := s.collectFileProgress(ctx)
-	for _, node := range s.o.ViewNodes(topic) {
-		there, answers := files[node]
+	for _, node := range c.ViewNodes[topic] {
+		there, answers := c.Nodes[node]
 		if !answers {
 			return nil
 		}

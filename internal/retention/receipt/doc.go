@@ -1,0 +1,2 @@
+// Package receipt computes erasure receipts.
+package receipt

@@ -1,0 +1,40 @@
+package receipt
+
+import "github.com/gesta-db/gesta/internal/event"
+
+// NodeReport is a node's report on its files.
+type NodeReport struct {
+	Node string
+	// UpTo is the last removal applied to the files, by shard.
+	UpTo map[uint32]uint64
+	// Checked is the offset up to which each replica has searched its files for erased events. Earlier releases omit it.
+	Checked map[uint32]uint64 `json:",omitempty"`
+	// Sinks lists the sinks' files that may contain erased events.
+	Sinks []Holder `json:",omitempty"`
+	// Views describes the files of the node's views.
+	Views []ViewProgress `json:",omitempty"`
+}
+
+// nodeCopyReason returns the reason why a node may still have the erased events, or "" if it does not have them.
+func (f *Record) nodeCopyReason(node string, nodes map[string]NodeReport) string {
+	there, answers := nodes[node]
+	upTo, known := there.UpTo[f.Shard]
+	checked, checks := there.Checked[f.Shard]
+	awaitsRewrite := f.Removal == 0 || upTo < f.Removal
+	switch {
+	case !answers:
+		return "unreachable; it will erase the events when it returns"
+	case f.Cause == event.CauseCopy && f.Due.IsZero():
+		return "the rewriting of its files is being scheduled"
+	case f.Removal == 0 && f.Due.IsZero():
+		return "files will be rewritten once enough of their events have been deleted; use gesta erase to set a deadline"
+	case awaitsRewrite && f.NextBatch.After(f.Due):
+		return "files may not be rewritten before " + f.NextBatch.Format("2006-01-02 15:04:05 MST") +
+			", because the shard batches rewrites to limit its number of small segments"
+	case f.Removal == 0:
+		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
+	case !known || upTo < f.Removal || (checks && checked < f.Recorded):
+		return "files are being rewritten"
+	}
+	return ""
+}

@@ -1,0 +1,75 @@
+package receipt
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
+)
+
+// Reader describes the progress of a subscription, or of the source of a derived topic, in one shard.
+type Reader struct {
+	// Kind is HolderSubscription, HolderSink or HolderSource.
+	Kind, Name string
+	Shard      uint32
+	Offset     uint64
+	Reads      func(topic string) bool
+	// Parked has the keys of the streams that the reader has parked, or of which it has parked an event, by topic.
+	Parked map[string][]string
+	// Residue describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
+	// if no such output is known.
+	Residue string
+	// Restarted is when the reader was last restarted or skipped a tombstone, or zero. Offset may be past an undelivered
+	// tombstone, and Remedy describes how to remove the stream's data in that case.
+	Restarted time.Time
+	Remedy    string
+}
+
+// readerCopyReason describes the copies of the erased events that a reader may have written elsewhere. It returns "" if
+// none are known.
+func (f *Record) readerCopyReason(r *Reader) string {
+	had := r.Offset >= f.Offset
+	switch {
+	case r.Shard != f.Shard || !r.Reads(f.Topic) || f.Event != "" && !had:
+		return ""
+	case f.Event != "":
+		return "may have received the event and is not notified of its erasure; clean up its output manually"
+	case slices.ContainsFunc(r.Parked[f.Topic], f.coversParked):
+		return fmt.Sprintf("the stream is blocked by a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
+			usertext.ShellWord(f.Topic+"/"+f.Key))
+	case !had && r.Kind == HolderSource: // a restore erases the copies itself
+		return "has not reached the deletion yet; its topic may have the data until then"
+	case !had:
+		return "has not reached the deletion yet; its sink keeps the data until then"
+	case f.precedes(r.Restarted):
+		return "was restarted after the deletion was requested, or has passed an undelivered deletion since, and may have skipped it; " + r.Remedy
+	}
+	return r.Residue
+}
+
+// precedes reports whether the stream may have been deleted before a restart, whose time has millisecond precision.
+func (f *Record) precedes(restart time.Time) bool {
+	return !restart.IsZero() && !restart.Before(f.DeletionTime().Truncate(time.Millisecond))
+}
+
+// unreadHolders returns the readers that may have missed the erasure's tombstone.
+func (f *Record) unreadHolders() (all []Holder) {
+	const reason = "may have missed the deletion when the topic was deleted; check it, and delete the data manually"
+	for _, u := range f.Unread {
+		hasTombstone := u.After < f.Offset && (f.Offset <= u.UpTo || f.Represents != nil)
+		if f.Event == "" && hasTombstone {
+			all = append(all, NewHolder(u.Kind, u.Name, reason))
+		}
+	}
+	return all
+}
+
+// reimportHolders returns a holder for each source that may import the stream again.
+func (f *Record) reimportHolders() (all []Holder) {
+	for _, source := range f.Reimport {
+		all = append(all, NewHolder(HolderSource, source, fmt.Sprintf("may import the stream again after a recovery or restore; once it has "+
+			"caught up, run \"gesta erase %s\" again", usertext.ShellWord(f.Topic+"/"+f.Key))))
+	}
+	return all
+}
