@@ -6,7 +6,8 @@
 // expired, and trim.go and expire.go delete them. compaction.go deletes superseded events, and erasureservice.go,
 // erase.go and erasejob.go implement erasure, and eraseactions.go extends it to an entity's timers and actions.
 // policies.go reads the policies from the cluster's metadata, and topics.go has the operations on whole topics.
-// causes.go records why events are removed, and losses.go reads that.
+// causes.go records why events are removed, and losses.go reads that. receipts.go lists erasures, and facts.go collects
+// the facts from which package receipt computes their receipts.
 //
 // # Terms
 //
@@ -48,4 +49,5 @@
 //
 // Package shard hides events and rewrites files. Applying policies and authorizing requests are handled by other
 // packages. Package holders finds the subscriptions, derived topics and backups that need or have copies of events.
+// Package receipt decides what a receipt reports, and describes how to add a kind of holder.
 package retention

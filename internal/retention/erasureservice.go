@@ -123,9 +123,8 @@ func (s *Erasures) DeleteStream(ctx context.Context, q *gestav1.DeleteStreamRequ
 	if !all[0].Asked {
 		return nil, errs.New(errs.NotFound, "stream %s/%s has no events", q.GetTopic(), q.GetKey()).With("topic", q.GetTopic()).With("key", q.GetKey())
 	}
-	e := erasureMessage(&all[0], "", nil)
-	s.warnOfOtherRows(q.GetTopic(), e)
-	return &gestav1.DeleteStreamResponse{Erasure: e}, nil
+	r := receipt.OfRequest(receipt.Request{Record: all[0], SinkWarnings: s.SinkWarnings(q.GetTopic())})
+	return &gestav1.DeleteStreamResponse{Erasure: erasureMessage(&all[0], r)}, nil
 }
 
 // Erase erases whole streams, or individual events of one stream.
@@ -161,42 +160,12 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
-	var recorded []*gestav1.Erasure
-	inBackups := s.unmatchedHolders(ctx, all)
-	a, sameRow := &gestav1.EraseResponse{}, s.o.Lineage.rowCopies(ctx, q.Topic, all)
-	for i := range all {
-		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], sameRow[i])
-		if all[i].Unmatched {
-			holders = append(holders, inBackups...)
-		}
-		m := erasureMessage(&all[i], "", holders)
-		m.Warning = snapshotWarning(&all[i].Erasure, info.Reads)
-		if m.Warning != nil {
-			warnOfState(m)
-		}
-		a.Erasures = append(a.Erasures, m)
-		if all[i].IsNewRequest() {
-			recorded = append(recorded, m)
-		}
+	response := &gestav1.EraseResponse{}
+	for _, f := range s.collectRequests(ctx, &info, all) {
+		f.Topics = slices.Concat(erasedWith(copies, &f.Record), omitted[f.Record.Key], f.Topics)
+		response.Erasures = append(response.Erasures, erasureMessage(&f.Record, receipt.OfRequest(f)))
 	}
-	s.warnOfStalledBackups(ctx, recorded)
-	s.warnOfOtherRows(q.Topic, a.Erasures...)
-	if len(all) > 0 { // single events all belong to one stream
-		addWarnings(a.Erasures[0], s.o.Lineage.unchangedValueWarnings(ctx, &all[0])...)
-	}
-	return a, nil
-}
-
-// snapshotWarning returns the warning for an erasure that leaves an entity dependent on its snapshot, or nil. reads is
-// TopicInfo.Reads.
-func snapshotWarning(e *event.Erasure, reads *event.SnapshotSelector) *string {
-	if e.Event == "" || e.Key == "" || reads == nil {
-		return nil
-	}
-	warning := fmt.Sprintf("without the erased event, entity %s/%s can be loaded only from a snapshot (%s); "+
-		"a build with another state version must declare how to read that snapshot (old_states), "+
-		"or the entity's commands will fail", e.Topic, e.Key, statesText(reads))
-	return &warning
+	return response, nil
 }
 
 // parseEraseRequest validates an API request and splits it into one request per stream or event ID.
@@ -416,7 +385,7 @@ func (s *Erasures) ServePeers(mux *peer.Mux) {
 	methodList.Handle(mux, s.handleList)
 	methodExpired.Handle(mux, s.handleExpired)
 	methodCheckpoints.Handle(mux, s.handleCheckpoints)
-	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (receipt.NodeReport, error) { return s.localProgress(ctx), nil })
+	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (receipt.NodeReport, error) { return s.localReport(ctx), nil })
 }
 
 // fanOutToLeaders repeats fanOut until the responses cover the given shards, and returns their results. If that takes
@@ -474,16 +443,20 @@ func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []rec
 	return all, nil
 }
 
-// erasureMessage converts an erasure to its API message. state and holders come from its receipt, if one was computed.
-func erasureMessage(f *receipt.Record, state string, holders []receipt.Holder) *gestav1.Erasure {
+// erasureMessage converts an erasure and its receipt to the API message.
+func erasureMessage(f *receipt.Record, r receipt.Receipt) *gestav1.Erasure {
 	m := &gestav1.Erasure{
-		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: state, Events: f.Events, Since: timeMessage(f.Since),
+		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: r.State, Events: f.Events, Since: timeMessage(f.Since),
 		Due: timeMessage(f.Due), Before: f.Before,
+	}
+	m.Warnings, m.WarningCodes = notice.Split(r.Warnings)
+	if r.LaterBuilds != "" {
+		m.Warning = &r.LaterBuilds
 	}
 	if f.Actions > 0 {
 		m.UndeliveredActions = &f.Actions
 	}
-	for _, h := range holders {
+	for _, h := range r.Holders {
 		m.Holders = append(m.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
 	}
 	if f.Before {
@@ -498,11 +471,6 @@ func erasureMessage(f *receipt.Record, state string, holders []receipt.Holder) *
 	}
 	if f.Event == "" {
 		m.Revision = f.End
-	}
-	if m.State == "" {
-		if m.State = receipt.StateRequested; f.Removed {
-			m.State = receipt.StateRemoved
-		}
 	}
 	return m
 }

@@ -21,23 +21,20 @@ func (s *Erasures) Receipts(
 		var found []receipt.Record
 		var indexes []int
 		for _, part := range some {
-			record, exists := part.Among(records[receipt.Part{Key: part.Key, Event: part.Event}])
-			if part.Represents != nil {
-				record.Represents = &receipt.Represented{Oldest: *part.Represents}
-				record.Since = part.Represents.Event
-			}
+			record, exists := part.Record(records[receipt.Part{Key: part.Key, Event: part.Event}])
 			if exists {
 				found = append(found, record)
 				indexes = append(indexes, len(all))
 			}
 			all = append(all, nil)
 		}
-		state := s.collectClusterState(ctx, found)
-		if err := s.addParkedErasures(ctx, topic, found, state.Readers); err != nil {
+		cluster := s.collectCluster(ctx, found)
+		if err := s.addParkedErasures(ctx, topic, found, cluster.Readers); err != nil {
 			return nil, err
 		}
-		for i, m := range s.receipts(ctx, state, topic, found, outputs) {
-			all[indexes[i]] = m
+		for i, f := range s.collectFacts(ctx, cluster, topic, found, outputs) {
+			f.IsPart = true
+			all[indexes[i]] = erasureMessage(&f.Record, receipt.Of(f))
 		}
 	}
 	return all, nil

@@ -12,19 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
-
-// localProgress returns this node's report.
-func (s *Erasures) localProgress(ctx context.Context) receipt.NodeReport {
-	p := receipt.NodeReport{Node: s.o.Self, Sinks: s.o.Files(ctx)}
-	p.UpTo, p.Checked = s.o.ErasedUpTo()
-	if s.o.Views != nil {
-		p.Views = s.o.Views()
-	}
-	return p
-}
 
 // listRequest asks for one page of a topic's erasures.
 type listRequest struct {
@@ -61,33 +50,15 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	if err != nil {
 		return nil, err
 	}
-	now := s.collectClusterState(ctx, all)
-	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all, nil), Next: next}
-	s.addIndirectCopies(ctx, q.GetTopic(), all, list.Erasures)
-	s.warnOfOtherRows(q.GetTopic(), list.Erasures...)
-	for i, e := range list.Erasures {
-		if all[i].HasSnapshot {
-			warnOfState(e)
-		}
-		if request := all[i].NewestRequest(); request != nil {
-			noteUnshipped(e, now.Backups, request.Requested)
-		}
+	facts := s.collectFacts(ctx, s.collectCluster(ctx, all), q.GetTopic(), all, nil)
+	s.addIndirectCopies(ctx, q.GetTopic(), facts)
+	sinkWarnings := s.SinkWarnings(q.GetTopic())
+	list := &gestav1.ListErasuresResponse{Next: next}
+	for _, f := range facts {
+		f.SinkWarnings = sinkWarnings
+		list.Erasures = append(list.Erasures, erasureMessage(&f.Record, receipt.Of(f)))
 	}
 	return list, nil
-}
-
-// receipts returns the receipts of a topic's erasures.
-func (s *Erasures) receipts(
-	ctx context.Context, now *receipt.Cluster, topic string, all []receipt.Record, outputs []string,
-) []*gestav1.Erasure {
-	var receipts []*gestav1.Erasure
-	topics, remaining := s.o.Lineage.holders(ctx, topic, all, outputs)
-	for i := range all {
-		state, holders := now.Receipt(&all[i])
-		receipts = append(receipts, erasureMessage(&all[i], state, append(holders, topics[i]...)))
-	}
-	s.addRemainingCopies(ctx, remaining, receipts)
-	return receipts
 }
 
 // listPage returns a page of records in the order of their names, and the token of the next page. The records of a
@@ -254,48 +225,6 @@ func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, al
 		}
 	}
 	return all, nil
-}
-
-// collectFileProgress asks every node for its NodeReport.
-func (s *Erasures) collectFileProgress(ctx context.Context) map[string]receipt.NodeReport {
-	all := map[string]receipt.NodeReport{s.o.Self: s.localProgress(ctx)}
-	for _, f := range methodFiles.Collect(ctx, s.o.CallPeers, peer.Empty{}) {
-		all[f.Node] = f
-	}
-	return all
-}
-
-// collectClusterState collects the inputs to the receipts of the given erasures.
-func (s *Erasures) collectClusterState(ctx context.Context, all []receipt.Record) *receipt.Cluster {
-	shards := map[uint32]bool{}
-	for i := range all {
-		shards[all[i].Shard] = true
-	}
-	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
-	readers := s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
-	o := &receipt.Cluster{Nodes: s.collectFileProgress(ctx), Replicas: s.o.Replicas(), RemovedNodes: s.o.Removed(), Readers: readers, Now: s.r.o.Clock.Now()}
-	o.Repositories = s.repositories()
-	o.ViewNodes = map[string][]string{}
-	for i := range all {
-		if topic := all[i].Topic; s.o.ViewNodes != nil && o.ViewNodes[topic] == nil {
-			o.ViewNodes[topic] = s.o.ViewNodes(topic)
-		}
-	}
-	if s.o.Backups != nil && len(all) > 0 {
-		o.Backups = s.o.Backups(ctx)
-	}
-	return o
-}
-
-// UpdatedViews collects the facts for [receipt.Cluster.UpdatedViews], and calls it.
-func (s *Erasures) UpdatedViews(
-	ctx context.Context, topic string, views []string, marks map[uint32]receipt.RemovalMark,
-) []string {
-	if s.o.ViewNodes == nil {
-		return nil
-	}
-	c := receipt.Cluster{Nodes: s.collectFileProgress(ctx), ViewNodes: map[string][]string{topic: s.o.ViewNodes(topic)}}
-	return c.UpdatedViews(topic, views, marks)
 }
 
 // all returns the workers, sorted by shard.

@@ -148,8 +148,7 @@ func TestReceiptReportsBatching(t *testing.T) {
 		f := &listed[0]
 		f.NextBatch = x.w.eraseJob.pauseEnd()
 		c := receipt.Cluster{Replicas: map[uint32][]string{f.Shard: {"n"}}, Nodes: map[string]receipt.NodeReport{"n": {}}}
-		_, holders := c.Receipt(f)
-		reason := fmt.Sprint(holders)
+		reason := fmt.Sprint(receipt.Of(receipt.Facts{Record: *f, Cluster: c}).Holders)
 		waits := f.Removal == 0
 		if strings.Contains(reason, "batches") != waits {
 			t.Fatalf("erasure %d has the reason %q; want it to mention batches: %t", i, reason, waits)

@@ -3,12 +3,10 @@ package retention
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
 // A backup may have a stream of which its shard has no trace: a restore has discarded it, or its topic was recreated on
@@ -57,16 +55,4 @@ func (s *Erasures) eraseAlsoInBackups(ctx context.Context, requests []eraseReque
 		return nil, &explained
 	}
 	return response, err
-}
-
-// unmatchedHolders returns the holders for those results that have found no stream.
-func (s *Erasures) unmatchedHolders(ctx context.Context, all []receipt.Record) (holders []receipt.Holder) {
-	if s.o.BackupsWithOldTimelines == nil || !slices.ContainsFunc(all, func(f receipt.Record) bool { return f.Unmatched }) {
-		return nil
-	}
-	const reason = "an old timeline may have a stream that was not found; the request is recorded for a restore to repeat"
-	for _, name := range s.o.BackupsWithOldTimelines(ctx) {
-		holders = append(holders, receipt.NewHolder(receipt.HolderBackup, name, reason))
-	}
-	return holders
 }

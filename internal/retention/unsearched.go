@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
@@ -101,27 +100,27 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 	return c
 }
 
-// addIndirectCopies adds the dependents of a topic's derived topics to its receipts.
-func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, all []receipt.Record, receipts []*gestav1.Erasure) {
+// addIndirectCopies adds the dependents of a topic's derived topics to the facts of its erasures.
+func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, facts []receipt.Facts) {
 	found := map[string]Copies{}
-	for i, e := range receipts {
-		hasTombstone := e.GetEventId() == ""
-		query := fmt.Sprintf("%t %#v", hasTombstone, all[i].Outputs)
+	for i := range facts {
+		f := &facts[i]
+		hasTombstone := f.Record.Event == ""
+		query := fmt.Sprintf("%t %#v", hasTombstone, f.Record.Outputs)
 		copies, known := found[query]
 		if !known {
-			copies = s.copiesOf(ctx, topic, hasTombstone, all[i].Outputs)
+			copies = s.copiesOf(ctx, topic, hasTombstone, f.Record.Outputs)
 			found[query] = copies
 		}
-		for _, h := range copies.Holders[copies.direct:] {
-			addUnlessNamed(e, h)
-		}
+		f.Dependents = append(f.Dependents, copies.Holders[copies.direct:]...)
 	}
 }
 
-// addRemainingCopies adds to each receipt the dependents of the former derived topics that may still have its events.
-func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, receipts []*gestav1.Erasure) {
+// addRemainingCopies adds to each erasure's facts the dependents of the former derived topics that may still have its
+// events.
+func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, facts []receipt.Facts) {
 	found := map[string][]receipt.Holder{}
-	for i, e := range receipts {
+	for i := range facts {
 		for _, topic := range topics[i] {
 			if _, known := found[topic]; !known {
 				// The receipt has already checked the outputs that are only assumed.
@@ -129,18 +128,10 @@ func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, re
 			}
 			for _, h := range found[topic] {
 				if h.Kind != receipt.HolderSource { // its topic is named
-					addUnlessNamed(e, h)
+					facts[i].Dependents = append(facts[i].Dependents, h)
 				}
 			}
 		}
-	}
-}
-
-// addUnlessNamed adds a holder to a receipt that does not name it yet.
-func addUnlessNamed(e *gestav1.Erasure, h receipt.Holder) {
-	same := func(named *gestav1.ErasureHolder) bool { return named.GetKind() == h.Kind && named.GetName() == h.Name }
-	if !slices.ContainsFunc(e.Holders, same) {
-		e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
 	}
 }
 

@@ -18,12 +18,18 @@ type importEdge struct {
 }
 
 // confined maps a directory to the only packages of this module that it may import, apart from its own and api. Other
-// programs import or copy the first three, and the model must share no bug with the product.
+// programs import or copy the first three, the model must share no bug with the product, and a receipt is a pure
+// function of facts.
 var confined = map[string][]string{
 	"api":               {},
 	"client":            {},
 	"examples":          {".", "client/...", "gestatest", "views"},
 	"test/system/model": {},
+
+	"internal/retention/receipt": {
+		"internal/base/notice", "internal/base/text/...",
+		"internal/event", "internal/event/coverage", "internal/event/tabledef",
+	},
 }
 
 // behindGateway lists the packages that a server reaches only through the gateway, which authorizes each call.
@@ -36,6 +42,9 @@ func checkImport(a importEdge) string {
 	to, own := strings.CutPrefix(a.to, module)
 	if a.to+"/" == module {
 		to, own = ".", true
+	}
+	if a.to == "context" && a.from == "internal/retention/receipt" {
+		return a.at + ": a receipt is a pure function of facts, and takes no context; collect them in package retention"
 	}
 	if !own {
 		return checkRestricted(a)

@@ -70,6 +70,12 @@ func TestCheckImport(t *testing.T) {
 		{"internal/index", "github.com/cockroachdb/pebble/v2", false, true},
 		{"internal/seglog", "github.com/cockroachdb/pebble/v2", false, false},
 		{"internal/seglog", "github.com/cockroachdb/pebble/v2", true, true},
+		{"internal/retention/receipt", module + "internal/event", false, true},
+		{"internal/retention/receipt", module + "internal/retention", false, false},
+		{"internal/retention/receipt", module + "internal/router", false, false},
+		{"internal/retention/receipt", module + "internal/shard", false, false},
+		{"internal/retention/receipt", module + "internal/peer", false, false},
+		{"internal/retention/receipt", "context", false, false},
 		{"internal/shard", "testing", false, false},
 		{"internal/shard", "net/http", false, false},
 	} {

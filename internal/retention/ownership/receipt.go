@@ -258,8 +258,7 @@ func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error 
 // which may have another person's key.
 func (p *report) addReader(topic string, h receipt.Holder) {
 	isReader := h.Kind == receipt.HolderSubscription || h.Kind == receipt.HolderSource
-	same := func(known receipt.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
-	if isReader && !slices.ContainsFunc(p.holders, same) {
+	if isReader && !slices.ContainsFunc(p.holders, h.IsSamePlace) {
 		h.Reason = "may have the owner's data from streams that were removed earlier; see gesta erasures " + topic
 		p.holders = append(p.holders, h)
 	}

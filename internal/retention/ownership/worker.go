@@ -344,9 +344,8 @@ const omittedReasons = "may have data for further reasons, which are too many to
 // addHolder adds a holder to a set. Beyond maxHolders, a place that the set has only gains omittedReasons. A delayed copy
 // keeps its reason, by which it is removed later.
 func addHolder(all []receipt.Holder, h receipt.Holder) []receipt.Holder {
-	isSamePlace := func(known receipt.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
 	isExcess := len(all) >= maxHolders && !retention.IsDelayedCopy(h) && !slices.Contains(all, h)
-	if isExcess && slices.ContainsFunc(all, isSamePlace) {
+	if isExcess && slices.ContainsFunc(all, h.IsSamePlace) {
 		h.Reason = omittedReasons
 	}
 	if slices.Contains(all, h) {

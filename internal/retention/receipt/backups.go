@@ -38,6 +38,14 @@ type Period struct{ From, To time.Time }
 // rewriteMargin is how long after an erasure's deadline a backup may still refer to files that contain the events.
 const rewriteMargin = time.Hour
 
+// backupHolders returns the parts of all backups that may contain the erased events.
+func (c *Cluster) backupHolders(f *Record) (all []Holder) {
+	for i := range c.Backups {
+		all = append(all, c.Backups[i].holders(&f.Erasure, c.Now)...)
+	}
+	return all
+}
+
 // holders returns the parts of the backup that may contain an erasure's events.
 func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	add := func(format string, args ...any) {

@@ -1,6 +1,11 @@
 package receipt
 
-import "github.com/gesta-db/gesta/internal/event"
+import (
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
 
 // NodeReport is a node's report on its files.
 type NodeReport struct {
@@ -13,6 +18,16 @@ type NodeReport struct {
 	Sinks []Holder `json:",omitempty"`
 	// Views describes the files of the node's views.
 	Views []ViewProgress `json:",omitempty"`
+}
+
+// replicaHolders returns the nodes whose replicas may still have the erased events.
+func (c *Cluster) replicaHolders(f *Record) (all []Holder) {
+	for _, node := range c.Replicas[f.Shard] {
+		if reason := f.nodeCopyReason(node, c.Nodes); reason != "" {
+			all = append(all, NewHolder(HolderNode, node, reason))
+		}
+	}
+	return all
 }
 
 // nodeCopyReason returns the reason why a node may still have the erased events, or "" if it does not have them.
@@ -37,4 +52,18 @@ func (f *Record) nodeCopyReason(node string, nodes map[string]NodeReport) string
 		return "files are being rewritten"
 	}
 	return ""
+}
+
+// removedNodeHolders returns the former members, which no longer report on their files.
+func (c *Cluster) removedNodeHolders() []Holder {
+	const reason = "removed from the cluster; its disk may contain the events until its data directory is deleted"
+	return newHolders(HolderRemovedNode, c.RemovedNodes, reason)
+}
+
+// sinkFileHolders returns the sinks' files that the nodes have reported.
+func (c *Cluster) sinkFileHolders() (all []Holder) {
+	for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
+		all = append(all, c.Nodes[node].Sinks...)
+	}
+	return all
 }

@@ -20,8 +20,18 @@ type Part struct {
 	Represents *Oldest `json:"-"`
 }
 
-// Among returns the state of the part, given the records of its stream.
-func (p Part) Among(records []Record) (_ Record, exists bool) {
+// Record returns the record from which the part's receipt is computed, given those of its stream, oldest first.
+func (p Part) Record(records []Record) (_ Record, exists bool) {
+	f, exists := p.among(records)
+	if p.Represents != nil {
+		f.Represents = &Represented{Oldest: *p.Represents}
+		f.Since = p.Represents.Event
+	}
+	return f, exists
+}
+
+// among returns the state of the part, given the records of its stream.
+func (p Part) among(records []Record) (_ Record, exists bool) {
 	if i := slices.IndexFunc(records, func(f Record) bool { return f.Since.Equal(p.Since) }); i >= 0 {
 		records = records[i:]
 	}

@@ -26,6 +26,17 @@ type Reader struct {
 	Remedy    string
 }
 
+// readerHolders returns the readers that may have written the erased events elsewhere.
+func (c *Cluster) readerHolders(f *Record) (all []Holder) {
+	for i := range c.Readers {
+		r := &c.Readers[i]
+		if reason := f.readerCopyReason(r); reason != "" {
+			all = append(all, NewHolder(r.Kind, r.Name, reason))
+		}
+	}
+	return all
+}
+
 // readerCopyReason describes the copies of the erased events that a reader may have written elsewhere. It returns "" if
 // none are known.
 func (f *Record) readerCopyReason(r *Reader) string {

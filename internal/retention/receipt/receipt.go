@@ -1,67 +1,105 @@
 package receipt
 
 import (
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
 // States of an erasure.
 const (
-	StateRequested = "requested"
-	StateRemoved   = "removed"
-	StateErased    = "erased"
+	StateRequested = "requested" // readers may still receive the events
+	StateRemoved   = "removed"   // the events are hidden
+	StateErased    = "erased"    // they have left the files of every member
 )
 
-// Cluster holds the cluster-wide inputs to an erasure receipt.
+// Receipt describes the progress of a deletion or erasure.
+type Receipt struct {
+	// State is empty if nothing was requested, as in a dry run.
+	State    string
+	Holders  []Holder
+	Warnings []notice.Notice
+	// LaterBuilds describes what later builds of an entity's handler must do. It is the API's field warning, which has
+	// no code.
+	LaterBuilds string
+}
+
+// Facts holds all that the receipt of a recorded erasure depends on.
+type Facts struct {
+	Record  Record
+	Cluster Cluster
+	// Topics has the derived topics, and the other streams of a captured row, in which retention.Lineage has found that
+	// copies may remain. Dependents has the places that receive such copies, and those behind any derived topic.
+	Topics, Dependents []Holder
+	// SinkWarnings describes the sinks in which the topic's tombstones can delete the rows of other streams.
+	SinkWarnings []notice.Notice
+	// IsPart is set if the erasure is a part of an owner's receipt.
+	IsPart bool
+}
+
+// Cluster holds the facts that the receipts of one listing share.
 type Cluster struct {
-	Nodes        map[string]NodeReport // by node
+	Now time.Time
+	// Nodes has the report of each node that has responded.
+	Nodes map[string]NodeReport
+	// Replicas has the nodes of each shard, and ViewNodes those that may have views of each topic.
 	Replicas     map[uint32][]string
+	ViewNodes    map[string][]string
 	RemovedNodes []string
-	ViewNodes    map[string][]string // the nodes that may have views, by topic
 	Readers      []Reader
 	Backups      []Backup
-	Now          time.Time
-
+	// Repositories has the location of each retained version of a backup.
 	Repositories []event.ErasureRepository
 }
 
-// Receipt returns the state of an erasure and the parties that may still have its events.
-func (c *Cluster) Receipt(f *Record) (state string, holders []Holder) {
-	for _, node := range c.Replicas[f.Shard] {
-		if reason := f.nodeCopyReason(node, c.Nodes); reason != "" {
-			holders = append(holders, NewHolder(HolderNode, node, reason))
+// Of returns the receipt of a recorded erasure.
+func Of(f Facts) (r Receipt) {
+	e, c := &f.Record, &f.Cluster
+
+	// These places keep the receipt from becoming erased.
+	r.add(c.replicaHolders(e))
+	r.addUnlessNamed(c.viewHolders(e))
+	r.add(e.reimportHolders())
+	r.State = e.state()
+	if r.State == StateRemoved && len(r.Holders) == 0 {
+		r.State = StateErased
+	}
+
+	// These places are only named.
+	r.add(c.backupHolders(e))
+	r.add(c.formerRepositories(&e.Erasure))
+	r.add(c.removedNodeHolders())
+	r.add(e.unreadHolders())
+	r.addUnlessNamed(c.readerHolders(e))
+	r.add(c.sinkFileHolders())
+	r.add(f.Topics)
+	r.addUnlessNamed(f.Dependents)
+
+	if f.IsPart {
+		return r
+	}
+	r.warnOfOtherRows(e, f.SinkWarnings)
+	if e.HasSnapshot {
+		r.warnOfState(e)
+	}
+	if request := e.NewestRequest(); request != nil {
+		holders, warnings := Unshipped(c.Backups, request.Requested)
+		r.add(holders)
+		r.warn(warnings...)
+	}
+	return r
+}
+
+// add adds holders, even if they name a place again for another reason.
+func (r *Receipt) add(holders []Holder) { r.Holders = append(r.Holders, holders...) }
+
+// addUnlessNamed adds the holders of places that the receipt does not name yet.
+func (r *Receipt) addUnlessNamed(holders []Holder) {
+	for _, h := range holders {
+		if !slices.ContainsFunc(r.Holders, h.IsSamePlace) {
+			r.Holders = append(r.Holders, h)
 		}
 	}
-	holders = append(holders, c.viewHolders(f, holders)...)
-	switch {
-	case !f.Removed:
-		state = StateRequested
-	case len(holders) > 0, len(f.Reimport) > 0:
-		state = StateRemoved
-	default:
-		state = StateErased
-	}
-	holders = append(holders, f.reimportHolders()...)
-	for i := range c.Backups {
-		holders = append(holders, c.Backups[i].holders(&f.Erasure, c.Now)...)
-	}
-	holders = append(holders, c.formerRepositories(&f.Erasure)...)
-	for _, node := range c.RemovedNodes {
-		holders = append(holders, NewHolder(HolderRemovedNode, node, "removed from the cluster; its disk may contain the events until its data directory is deleted"))
-	}
-	holders = append(holders, f.unreadHolders()...)
-	for i := range c.Readers {
-		r := &c.Readers[i]
-		known := func(h Holder) bool { return h.Kind == r.Kind && h.Name == r.Name }
-		if reason := f.readerCopyReason(r); reason != "" && !slices.ContainsFunc(holders, known) {
-			holders = append(holders, NewHolder(r.Kind, r.Name, reason))
-		}
-	}
-	for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
-		holders = append(holders, c.Nodes[node].Sinks...)
-	}
-	return state, holders
 }

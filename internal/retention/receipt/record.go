@@ -27,9 +27,10 @@ type Record struct {
 	NextBatch time.Time `json:",omitzero"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
-	// HasSnapshot is the result of Worker.hasSnapshot. It is set only in listings, and not by release 0.6.
+	// HasSnapshot is set for an event of a stream that has a snapshot. It is set only in listings, and not by release 0.6.
 	HasSnapshot bool `json:",omitempty"`
-	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
+	// Listed is not nil in a first result that only lists the shards that a response covers; see
+	// retention.fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 
 	// Written is the offset of the request in the log, or 0 if nothing was written. Only the leader knows it.
@@ -37,6 +38,17 @@ type Record struct {
 	// Represents is set only for a Part that represents other erasures.
 	Represents *Represented `json:"-"`
 }
+
+// state returns the state that the record shows by itself.
+func (f *Record) state() string {
+	if f.Removed {
+		return StateRemoved
+	}
+	return StateRequested
+}
+
+// isEventOfStream reports whether the erasure is of a single event that has a key.
+func (f *Record) isEventOfStream() bool { return f.Event != "" && f.Key != "" }
 
 // DeletionTime returns when the stream was deleted or, if the record represents others, the first of them.
 func (f *Record) DeletionTime() time.Time {

@@ -31,7 +31,7 @@ func Unshipped(backups []Backup, requested time.Time) (holders []Holder, warning
 		switch {
 		case !b.lacks(requested):
 		case b.Stalled != "":
-			warnings = append(warnings, b.StalledWarning())
+			warnings = append(warnings, b.stalledWarning())
 		case b.Err != nil:
 			holders = append(holders, NewHolder(HolderBackup, b.Name, "may lack this request; its repository could not be read"))
 		default:
@@ -42,8 +42,8 @@ func Unshipped(backups []Backup, requested time.Time) (holders []Holder, warning
 	return holders, warnings
 }
 
-// StalledWarning returns the warning for a request that a stalled backup lacks.
-func (b *Backup) StalledWarning() notice.Notice {
+// stalledWarning returns the warning for a request that a stalled backup lacks.
+func (b *Backup) stalledWarning() notice.Notice {
 	lacks := "lacks"
 	if b.Err != nil {
 		lacks = "may lack"

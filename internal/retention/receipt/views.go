@@ -33,13 +33,10 @@ func (f *Record) mayBeIn(v ViewProgress) bool {
 	return v.Topic == f.Topic && v.UpTo < f.Removal
 }
 
-// viewHolders returns the nodes whose views may still contain the erased events, except those that are listed already. A
-// node needs no replica to maintain views.
-func (c *Cluster) viewHolders(f *Record, listed []Holder) (holders []Holder) {
+// viewHolders returns the nodes whose views may still contain the erased events. A node needs no replica to
+// maintain views.
+func (c *Cluster) viewHolders(f *Record) (holders []Holder) {
 	for _, node := range c.ViewNodes[f.Topic] {
-		if slices.ContainsFunc(listed, func(h Holder) bool { return h.Name == node }) {
-			continue
-		}
 		there, answers := c.Nodes[node]
 		i := slices.IndexFunc(there.Views, f.mayBeIn)
 		switch {
