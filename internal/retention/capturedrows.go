@@ -55,6 +55,12 @@ func neededInSegment(first uint64) func(*eventwire.View) func(*eventwire.View) b
 // neededByRow is Needs for a row with a key. PostgreSQL omits the large values that an update does not change, so
 // their only copies are in earlier events. A column may have had another name in those, so an event is dispensable only
 // if it omits all the missing values too.
+//
+//	revision 1  after: {id: 7, total: 1, notes: "long text"}
+//	revision 2  after: {id: 7, total: 2}  unchanged: [notes]
+//	revision 3  after: {id: 7, total: 3}  unchanged: [notes]
+//
+// Compaction may delete revision 2. It must keep revision 1, or a rebuilt sink would have no notes.
 func neededByRow(e *eventwire.View) func(*eventwire.View) bool {
 	newest := partialRow(e)
 	if newest == nil {

@@ -20,7 +20,9 @@ func (s *Erasures) collectCluster(ctx context.Context, all []receipt.Record) (c 
 	for i := range all {
 		shards[all[i].Shard] = true
 	}
-	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
+	// Readers come first. Otherwise, a node could report a clean SQLite file, and its subscription could then deliver
+	// the tombstone and report that. The receipt would name neither, although the deleted row is in the file until the
+	// next VACUUM.
 	c.Readers = s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
 	c.Nodes = s.collectNodeReports(ctx)
 	c.Replicas = s.o.Replicas()

@@ -22,6 +22,9 @@ type undoneRepositoriesKey struct{}
 
 // WithUndoneRepositories returns a context in which erasures also record repositories that a restored cluster may not
 // know. It applies only to the shards that this node leads.
+//
+// For example, a backup is added at 11:00, and a stream is erased at 12:00. A restore to 10:00 repeats the erasure but
+// lacks the backup's resource, so the receipt would omit a repository that has the events.
 func WithUndoneRepositories(ctx context.Context, all []event.ErasureRepository) context.Context {
 	return context.WithValue(ctx, undoneRepositoriesKey{}, all)
 }

@@ -101,6 +101,9 @@ func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, rela
 }
 
 // addIndirectCopies adds the dependents of a topic's derived topics to the facts of its erasures.
+//
+// Suppose that a source derives totals from people under other keys, and a subscription reads totals. It is no reader
+// of people, but has data that no tombstone reaches.
 func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, facts []receipt.Facts) {
 	found := map[string]Copies{}
 	for i := range facts {
@@ -118,6 +121,9 @@ func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, facts []
 
 // addRemainingCopies adds to each erasure's facts the dependents of the former derived topics that may still have its
 // events.
+//
+// Suppose that a copy of the stream remains in the topic former, whose source has been deleted, and a subscription
+// reads former. It has received no tombstone, although addIndirectCopies assumes so for a topic with the same keys.
 func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, facts []receipt.Facts) {
 	found := map[string][]receipt.Holder{}
 	for i := range facts {

@@ -14,7 +14,7 @@ func (p *report) warn(code notice.Code, format string, args ...any) {
 	p.addWarnings(notice.New(code, format, args...))
 }
 
-// addWarnings adds the warnings that the report lacks.
+// addWarnings adds the warnings that the report lacks. For example, two topics with the same sink have the same warning.
 func (p *report) addWarnings(warnings ...notice.Notice) {
 	for _, w := range warnings {
 		if !slices.Contains(p.warnings, w) {
@@ -26,7 +26,7 @@ func (p *report) addWarnings(warnings ...notice.Notice) {
 // addSinkWarnings reports the sinks in which the erased streams' tombstones can delete the rows of other streams.
 func (s *Service) addSinkWarnings(p *report) {
 	for _, totals := range p.Topics {
-		if totals.Streams > 0 {
+		if totals.Streams > 0 { // events without a key are erased without a tombstone
 			p.addWarnings(s.Erasures.SinkWarnings(totals.Topic)...)
 		}
 	}

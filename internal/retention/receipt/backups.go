@@ -56,7 +56,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		return all
 	}
 	// A backup of any time between the first event and the rewriting of the files may contain the events. A deletion
-	// has no deadline for that.
+	// has no deadline for that, and a deadline can be missed. If the files were due on day 5 and are unchanged on day 20,
+	// the backup of day 20 has the events, and by Due, the receipt would omit it.
 	until, rewritten := now.Add(rewriteMargin), e.Removal > 0 && !e.Due.IsZero()
 	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
 		until = e.Due.Add(rewriteMargin)
@@ -64,7 +65,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	since := CopiesSince(e)
 	for _, t := range b.Timelines {
 		if !t.Current {
-			// Without ranges, the timeline is incomplete or cannot be read.
+			// An old timeline never expires. One without ranges or points is incomplete or cannot be read. It overlaps
+			// no period, but that does not show that it is clean.
 			if len(t.Ranges)+len(t.Points) == 0 || overlaps(t.Ranges, since, until) || len(pointsIn(t.Points, since, until)) > 0 {
 				add("the old timeline %s may contain the events until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
 			}
@@ -75,13 +77,15 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		}
 		expires := until.Add(b.Lifetime)
 		switch {
-		case e.Due.IsZero() && e.Cause == event.CauseCopy: // it is about to get a deadline
+		case e.Due.IsZero() && e.Cause == event.CauseCopy: // it is about to get a deadline; see nodeCopyReason
 			add("keeps a copy until the files have been rewritten and have left its retention window")
 		case e.Due.IsZero():
 			add("keeps a copy until the files have been rewritten and have left its retention window; use gesta erase to set a deadline")
 		case now.Before(expires):
 			add("the last copy in its retention window expires by the end of %s", expires.UTC().Format(time.DateOnly))
 		case overlaps(t.Ranges, since, until):
+			// Suppose that the copy should have expired on day 15, but expiry has stopped, and on day 20 the backup can
+			// still restore day 4. By the date alone, it would count as clean.
 			add("keeps a copy that should have expired on %s; see \"gesta backup status\"", expires.UTC().Format(time.DateOnly))
 		}
 	}
@@ -90,7 +94,14 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 
 // CopiesSince returns the earliest time at which a backup may have copied an erasure's events, or zero if it is unknown.
 func CopiesSince(e *event.Erasure) time.Time {
-	if followsRemoval(e) { // Since omits the events that the stream had already lost
+	if followsRemoval(e) {
+		// Since omits the events that the stream had already lost:
+		//
+		//	revision 1  day 1  compacted
+		//	revision 2  day 3  Since
+		//	revision 3  day 4  tombstone
+		//
+		// A restore point of day 2 precedes Since, but has revision 1.
 		return time.Time{}
 	}
 	return e.Since

@@ -68,8 +68,8 @@ func asCopy(f *Facts) {
 	f.Record.Cause = event.CauseCopy
 }
 
-// deletedAgain replaces the record with that of a deletion, after the key was used for two more events.
-func deletedAgain(f *Facts) {
+// reusedAndDeleted replaces the record with that of a deletion, after the key was used for two more events.
+func reusedAndDeleted(f *Facts) {
 	e := &f.Record.Erasure
 	e.Prior, e.Rewritten = e.AsPrior(), e.LastRewrite()
 	e.End, e.Offset, e.Since, e.Requested = 6, 30, day(10), day(11)

@@ -7,13 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// A repository keeps its data when its backup is deleted or gets another location. The cluster forgets deleted resources
-// and old versions, so each erasure records the repositories that are known at its time.
+// A repository keeps its data when its backup is deleted or gets another location.
 
 // moveMargin is how long a backup may still write to a repository after a change of its location.
 const moveMargin = time.Minute
 
 // MergeRepositories returns the union of two lists. For a location that is in both, it takes the newer entry.
+//
+// For example, a record has /backups as in use, and the backup has since moved. Only the cluster's entry says when.
 func MergeRepositories(newer, older []event.ErasureRepository) (all []event.ErasureRepository) {
 	for _, r := range slices.Concat(newer, older) {
 		if !slices.ContainsFunc(all, func(known event.ErasureRepository) bool { return known.Location == r.Location }) {
@@ -26,7 +27,11 @@ func MergeRepositories(newer, older []event.ErasureRepository) (all []event.Eras
 // formerRepositories returns the repositories that may contain an erasure's events, but that no backup uses.
 func (c *Cluster) formerRepositories(e *event.Erasure) (all []Holder) {
 	for _, r := range MergeRepositories(c.Repositories, e.Repositories) {
+		// A zero Until does not suffice. If the backup was deleted after the request, the record still has its location
+		// as in use, but the cluster has forgotten it, and nothing expires there.
 		inUse := r.Until.IsZero() && slices.Contains(c.Repositories, r)
+		// A repository that was left on day 2 cannot have a stream that began on day 3. One that was left a second
+		// before the first event can, because the backup may not have noticed the change yet.
 		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(CopiesSince(e))
 		if !inUse && !predates {
 			all = append(all, NewHolder(HolderBackup, r.Backup, formerReason(r)))

@@ -40,15 +40,22 @@ func (f *Record) nodeCopyReason(node string, nodes map[string]NodeReport) string
 	case !answers:
 		return "unreachable; it will erase the events when it returns"
 	case f.Cause == event.CauseCopy && f.Due.IsZero():
+		// A source has just propagated an erasure to a derived topic, and the erase job is about to set the deadline.
+		// The next case would tell the operator to set it.
 		return "the rewriting of its files is being scheduled"
 	case f.Removal == 0 && f.Due.IsZero():
 		return "files will be rewritten once enough of their events have been deleted; use gesta erase to set a deadline"
 	case awaitsRewrite && f.NextBatch.After(f.Due):
+		// Suppose that a stream is erased with --now at 12:00, and the shard pauses its rewrites until 12:40. The next
+		// cases would report a rewrite as due or in progress for 40 minutes.
 		return "files may not be rewritten before " + f.NextBatch.Format("2006-01-02 15:04:05 MST") +
 			", because the shard batches rewrites to limit its number of small segments"
 	case f.Removal == 0:
 		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
 	case !known || upTo < f.Removal || (checks && checked < f.Recorded):
+		// Applying the removal does not suffice. Suppose that Ann's first event was compacted, and only the leader has
+		// rewritten its segment. The removal record omits that segment, so a follower reaches UpTo with the event still
+		// on disk, until its own check finds it. An earlier release has no check, and would be named forever.
 		return "files are being rewritten"
 	}
 	return ""

@@ -42,32 +42,50 @@ func (c *Cluster) readerHolders(f *Record) (all []Holder) {
 func (f *Record) readerCopyReason(r *Reader) string {
 	had := r.Offset >= f.Offset
 	switch {
-	case r.Shard != f.Shard || !r.Reads(f.Topic) || f.Event != "" && !had:
+	case r.Shard != f.Shard || !r.Reads(f.Topic):
+		return ""
+	case f.Event != "" && !had:
+		// A single event has no tombstone, so here the reader that is behind is the clean one. If the event was at
+		// offset 10, a reader at 9 will never receive it, and a reader at 10 is never notified.
 		return ""
 	case f.Event != "":
 		return "may have received the event and is not notified of its erasure; clean up its output manually"
 	case slices.ContainsFunc(r.Parked[f.Topic], f.coversParked):
-		return fmt.Sprintf("the stream is blocked by a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
-			usertext.ShellWord(f.Topic+"/"+f.Key))
-	case !had && r.Kind == HolderSource: // a restore erases the copies itself
+		// Suppose that the sink rejects the tombstone at offset 10, and the subscription parks the stream and continues
+		// to offset 50. By its offset alone, it would count as clean.
+		return fmt.Sprintf("the stream is blocked by a failed event; "+
+			"run \"gesta subscriptions replay %s %s\" to deliver the deletion",
+			r.Name, usertext.ShellWord(f.Topic+"/"+f.Key))
+	case !had && r.Kind == HolderSource:
+		// Only "may": a restore pauses the source before the tombstone, and erases the copy in its topic itself.
 		return "has not reached the deletion yet; its topic may have the data until then"
 	case !had:
 		return "has not reached the deletion yet; its sink keeps the data until then"
 	case f.precedes(r.Restarted):
-		return "was restarted after the deletion was requested, or has passed an undelivered deletion since, and may have skipped it; " + r.Remedy
+		// A subscription at offset 9 that is restarted from the end passes the tombstone at 10 without delivering it.
+		return "was restarted after the deletion was requested, or has passed an undelivered deletion since, " +
+			"and may have skipped it; " + r.Remedy
 	}
 	return r.Residue
 }
 
 // precedes reports whether the stream may have been deleted before a restart, whose time has millisecond precision.
+//
+// A restart at 12:00:00.0008 is recorded as 12:00:00.000. Without the truncation, it would seem to precede a deletion
+// at 12:00:00.0005, which it may have skipped.
 func (f *Record) precedes(restart time.Time) bool {
 	return !restart.IsZero() && !restart.Before(f.DeletionTime().Truncate(time.Millisecond))
 }
 
 // unreadHolders returns the readers that may have missed the erasure's tombstone.
+//
+// Suppose that a subscription is paused at offset 9, the tombstone is at 10, and the topic is deleted at 15. Once
+// resumed, the subscription passes offset 10 and finds nothing there. Its offset would clear it, but its sink keeps the
+// row.
 func (f *Record) unreadHolders() (all []Holder) {
 	const reason = "may have missed the deletion when the topic was deleted; check it, and delete the data manually"
 	for _, u := range f.Unread {
+		// A tombstone at 30, in the recreated topic, is delivered as usual. But its record may represent the one at 10.
 		hasTombstone := u.After < f.Offset && (f.Offset <= u.UpTo || f.Represents != nil)
 		if f.Event == "" && hasTombstone {
 			all = append(all, NewHolder(u.Kind, u.Name, reason))
@@ -77,10 +95,14 @@ func (f *Record) unreadHolders() (all []Holder) {
 }
 
 // reimportHolders returns a holder for each source that may import the stream again.
+//
+// Suppose that a restore rewinds a source to before an update of row 7, and people/7 is erased while the source is
+// paused. Every file is then clean, but the resumed source captures the update again, with the row's values.
 func (f *Record) reimportHolders() (all []Holder) {
 	for _, source := range f.Reimport {
-		all = append(all, NewHolder(HolderSource, source, fmt.Sprintf("may import the stream again after a recovery or restore; once it has "+
-			"caught up, run \"gesta erase %s\" again", usertext.ShellWord(f.Topic+"/"+f.Key))))
+		reason := fmt.Sprintf("may import the stream again after a recovery or restore; once it has caught up, "+
+			"run \"gesta erase %s\" again", usertext.ShellWord(f.Topic+"/"+f.Key))
+		all = append(all, NewHolder(HolderSource, source, reason))
 	}
 	return all
 }

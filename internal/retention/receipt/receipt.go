@@ -60,7 +60,7 @@ func Of(f Facts) (r Receipt) {
 
 	// These places keep the receipt from becoming erased.
 	r.add(c.replicaHolders(e))
-	r.addUnlessNamed(c.viewHolders(e))
+	r.addUnlessNamed(c.viewHolders(e)) // an offline node with a replica and a view is named once
 	r.add(e.reimportHolders())
 	r.State = e.state()
 	if r.State == StateRemoved && len(r.Holders) == 0 {
@@ -72,19 +72,22 @@ func Of(f Facts) (r Receipt) {
 	r.add(c.formerRepositories(&e.Erasure))
 	r.add(c.removedNodeHolders())
 	r.add(e.unreadHolders())
-	r.addUnlessNamed(c.readerHolders(e))
+	r.addUnlessNamed(c.readerHolders(e)) // a reader that is behind, and also in Record.Unread, is named once
 	r.add(c.sinkFileHolders())
 	r.add(f.Topics)
 	r.addUnlessNamed(f.Dependents)
 
 	if f.IsPart {
+		// An owner's receipt has its own warnings, and checks the backups for its own request. Suppose that it was made
+		// at 12:00, uploaded at 12:01, and erased this stream at 12:02. A restore repeats the whole search, so the
+		// backup lacks nothing, although it ends before this record.
 		return r
 	}
 	r.warnOfOtherRows(e, f.SinkWarnings)
 	if e.HasSnapshot {
 		r.warnOfState(e)
 	}
-	if request := e.NewestRequest(); request != nil {
+	if request := e.NewestRequest(); request != nil { // a restore repeats no deletion, so a backup cannot lack one
 		holders, warnings := Unshipped(c.Backups, request.Requested)
 		r.add(holders)
 		r.warn(warnings...)

@@ -150,9 +150,9 @@ var table = []row{
 
 	// Parts of an owner's receipt
 	listed("part", all(backup(current(1, 2)), otherRows, part(Part{End: 3})), "erased"),
-	listed("key deleted again", all(deletedAgain, part(Part{End: 3})), "erased"),
-	listed("that deletion", all(deletedAgain, part(Part{End: 6})), "removed", "node n1: set a deadline"),
-	listed("part of release 0.5", all(deletedAgain, part(Part{})), "erased"),
+	listed("key deleted again", all(reusedAndDeleted, part(Part{End: 3})), "erased"),
+	listed("that deletion", all(reusedAndDeleted, part(Part{End: 6})), "removed", "node n1: set a deadline"),
+	listed("part of release 0.5", all(reusedAndDeleted, part(Part{})), "erased"),
 	listed("older erasures in restore points", all(backup(withPoints), representing(Oldest{Event: day(1)})),
 		"erased", "backup b: delete before", "backup b: delete during"),
 	listed("older erasures skipped", all(reader(restarted(day(3))), representing(Oldest{Deletion: day(2)})),
@@ -226,7 +226,7 @@ func TestTableHasEveryStateKindAndWarning(t *testing.T) {
 	}
 }
 
-// lines returns the receipt in the form of row.want, with whole texts that end in "$".
+// lines returns the receipt in the form of row.want, with whole messages that end in "$".
 func (c row) lines() []string {
 	var r Receipt
 	if f := complete(); c.facts != nil {

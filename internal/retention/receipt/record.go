@@ -56,12 +56,18 @@ func (f *Record) DeletionTime() time.Time {
 		return f.Represents.Deletion
 	}
 	if !f.Deleted.IsZero() && f.Deleted.Before(f.Requested) {
+		// Suppose that the stream is deleted at 10:00, a restart skips the tombstone at 11:00, and the stream is erased
+		// at 12:00. That writes no second tombstone, so by Requested, the restart would seem harmless.
 		return f.Deleted
 	}
 	return f.Requested
 }
 
 // Described returns the erasure that a stream's receipt describes. A deletion does not replace a request.
+//
+// Suppose that people/ann is erased, and the key is then reused and deleted. The newest record has no deadline, so the
+// receipt would return from erased to removed. The exception is a request that found no stream: its record counts as
+// complete, and would make the later deletion seem erased.
 func (f Record) Described() Record {
 	request := f.NewestRequest()
 	if f.Cause != event.CauseDeletion || request == nil || request.Unmatched {
@@ -72,6 +78,10 @@ func (f Record) Described() Record {
 }
 
 // IsNewRequest reports whether the call has recorded a request that no backup has yet.
+//
+// That can be so although nothing was left to remove. Suppose that people/ann was deleted, got a deadline from an
+// owner's search, and is now erased by name. Only the cause of its record changes (Settled). But a restore repeats no
+// deletion, so it needs the new record.
 func (f *Record) IsNewRequest() bool {
 	return f.Unmatched || f.Asked && !f.Dry && (!f.Before || f.Settled)
 }

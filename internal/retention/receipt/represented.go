@@ -22,6 +22,9 @@ type Represented struct {
 }
 
 // coversParked reports whether a parked stream is the record's own, or one that it represents.
+//
+// Suppose that people/a was erased before a search, and a subscription has parked its tombstone. If the record of
+// people/c represents it, a comparison with the record's own key would clear the subscription.
 func (f *Record) coversParked(key string) bool {
 	return key == f.Key || f.Represents != nil && f.Represents.Parked[key]
 }

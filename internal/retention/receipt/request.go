@@ -48,6 +48,9 @@ func OfRequest(q Request) (r Receipt) {
 }
 
 // oldTimelineHolders returns the holders for a request that has found no stream.
+//
+// For example, a restore to 10:00 has discarded a stream that was created at 11:00. There is nothing to erase and no
+// later receipt, so only the response can say that the old timeline still has the stream.
 func oldTimelineHolders(backups []string) []Holder {
 	const reason = "an old timeline may have a stream that was not found; the request is recorded for a restore to repeat"
 	return newHolders(HolderBackup, backups, reason)

@@ -10,6 +10,11 @@ import (
 // lacks reports whether a restore from the backup may be unaware of a request that was made at the given time. Other
 // timelines may belong to copies of the cluster, so they count only for the requests that a restore has inherited, and
 // only until the current one can be restored.
+//
+// Suppose that a cluster is restored at 11:00, and the original keeps uploading until 13:00. The original's timeline
+// has a request of 10:00, so the new cluster need not warn before its first upload. That timeline also covers 12:00,
+// but lacks a request that the new cluster receives then. Likewise, the uploads of a staging copy must not hide that
+// the original's backup is paused.
 func (b *Backup) lacks(requested time.Time) bool {
 	covers := func(t Timeline) bool {
 		return slices.ContainsFunc(t.Ranges, func(p Period) bool { return !p.To.Before(requested) })

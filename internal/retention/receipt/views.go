@@ -22,13 +22,17 @@ type ViewProgress struct {
 // mayBeIn reports whether the files of a view may contain the erased events.
 func (f *Record) mayBeIn(v ViewProgress) bool {
 	if v.Topic == "" {
+		// Files of unknown content report 0. Until the erasure is due, Removal is 0 too, and must not clear them.
 		return v.AnyTopicUpTo[f.Shard] < max(f.Removal, 1)
 	}
 	if v.Shard != f.Shard {
 		return false
 	}
 	if v.History != 0 && f.History != 0 && v.History != f.History {
-		return v.Topic == f.Topic || v.View == "" // the dropped tables also determine AnyTopicUpTo
+		// Suppose that a table has applied removal 1000, a recovery truncates the log, and the new erasure gets removal
+		// 900. The table would seem to have applied it. A dropped table counts whatever its topic, because its 1000 is
+		// also in AnyTopicUpTo, which has no history.
+		return v.Topic == f.Topic || v.View == ""
 	}
 	return v.Topic == f.Topic && v.UpTo < f.Removal
 }
@@ -71,7 +75,9 @@ func (c *Cluster) UpdatedViews(topic string, views []string, marks map[uint32]Re
 			case v.hasApplied(topic, marks):
 			case v.View != "":
 				updated = slices.DeleteFunc(updated, func(name string) bool { return name == v.View })
-			case v.Topic == "" || v.Topic == topic: // a dropped table may have belonged to any of them
+			case v.Topic == "" || v.Topic == topic:
+				// A dropped table has no name, and may have belonged to any of the views. If v was redefined, its new
+				// table can be up to date while the pages of the old one still have the removed rows.
 				return nil
 			}
 		}
@@ -80,6 +86,9 @@ func (c *Cluster) UpdatedViews(topic string, views []string, marks map[uint32]Re
 }
 
 // hasApplied reports whether a table has only data of a topic's events that remained after the removals up to marks.
+//
+// That is never so for states. If a view has been redefined with with_state, its rows can come from snapshots, which
+// keep what the removed events contributed.
 func (v ViewProgress) hasApplied(topic string, marks map[uint32]RemovalMark) bool {
 	mark, known := marks[v.Shard]
 	isSameHistory := v.History == 0 || v.History == mark.History

@@ -18,6 +18,9 @@ func (r *Receipt) warnOfOtherRows(e *Record, sinkWarnings []notice.Notice) {
 }
 
 // warnOfState warns that an entity's state may contain the data of an erased event.
+//
+// For example, AddressChanged is erased, but a later snapshot was folded from it and has the address. Without the
+// warning, the receipt would become erased and not mention that.
 func (r *Receipt) warnOfState(e *Record) {
 	r.warn(notice.New(notice.StateNotErased, "the state of entity %s/%s, its later snapshots and views with with_state "+
 		"may still contain data of the erased event; if they do, erase the whole stream", e.Topic, e.Key))
@@ -31,6 +34,11 @@ func laterBuildsWarning(e *Record, states string) string {
 }
 
 // warnOfUnchangedValues warns about erasing a single event of a row that is captured from PostgreSQL.
+//
+//	revision 1  after: {id: 7, total: 1, notes: "long text"}
+//	revision 2  after: {id: 7, total: 2}  unchanged: [notes]
+//
+// Erasing revision 1 for its total also removes the only copy of the notes, which the row still has upstream.
 func (r *Receipt) warnOfUnchangedValues(e *Record, tables []*tabledef.Table) {
 	isCaptured := func(t *tabledef.Table) bool { return t.Topic == e.Topic && t.Engine == tabledef.Postgres }
 	if i := slices.IndexFunc(tables, isCaptured); i >= 0 && e.isEventOfStream() {
