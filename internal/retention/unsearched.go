@@ -37,8 +37,8 @@ type Copies struct {
 	direct int // the number of first Holders that depend on the topic itself
 }
 
-// Unreached returns the holder for a place that has received a topic's events, but no tombstone for them. Owners' records
-// store its reason, by which it is recognized later.
+// Unreached returns the holder for a place that has received a topic's events, but no tombstone for them. The owners'
+// records of release 0.6 identify the topic only by this reason, so it must not change.
 func Unreached(kind, name, topic string) receipt.Holder {
 	return receipt.NewHolder(kind, name, "may have data from topic "+topic+" that the erasure does not reach; delete it there")
 }

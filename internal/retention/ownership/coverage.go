@@ -96,8 +96,8 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 		if deletions.KeylessEvents {
 			holders = append(holders, s.Erasures.CopiesOf(ctx, q.Topic, false).Holders...)
 		}
-		holders = s.withPendingViews(q.Topic, holders)
-		if len(pendingViews(q.Topic, holders)) > 0 {
+		s.markEventViews(q.Topic, holders)
+		if len(eventViews(q.Topic, holders)) > 0 {
 			q.Coverage.NewestRemovals = s.newestRemovals(ctx, q.Topic)
 		}
 		r.Copies = addHolders(r.Copies, holders...)
@@ -115,6 +115,9 @@ func limitHolders(all []receipt.Holder, room int) []receipt.Holder {
 	const overhead = len(`{"Kind":"","Name":"","Reason":""},`)
 	for i, h := range all {
 		room -= overhead + len(h.Kind) + len(h.Name) + len(h.Reason)
+		if h.EventsOf != "" {
+			room -= len(`,"EventsOf":""`) + len(h.EventsOf)
+		}
 		if room < 0 {
 			const reason = "too many places may have copies to list them; check everything that reads the ownership's topics"
 			return append(all[:i], receipt.Holder{Kind: receipt.HolderTopic, Name: "*", Reason: reason})

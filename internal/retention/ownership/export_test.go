@@ -2,6 +2,7 @@ package ownership
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/event"
@@ -19,4 +20,10 @@ func ReadAsNewLeader(ctx context.Context, o Options) (events, open int, err erro
 // RecordCommit returns a commit that stores an owner's record.
 func RecordCommit(owner, eventType string, data any) *event.Commit {
 	return newCommit(recordKey("user", owner), eventType, event.Expect{}, data)
+}
+
+// LoadRecord returns the stored JSON of an owner's record.
+func LoadRecord(ctx context.Context, o Options, owner string) (data json.RawMessage, err error) {
+	_, err = New(o).load(ctx, recordKey("user", owner), &data)
+	return data, err
 }

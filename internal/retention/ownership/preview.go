@@ -41,7 +41,9 @@ func (s *Service) preview(ctx context.Context, ownership, owner string, all []se
 			return nil, err
 		}
 		p.describeSearch(totals, q)
-		p.holders = addHolders(p.holders, s.withoutUpdatedViews(ctx, q.Topic, nil, s.unsearchedCopies(ctx, q))...)
+		copies := s.unsearchedCopies(ctx, q)
+		s.markEventViews(q.Topic, copies)
+		p.holders = addHolders(p.holders, s.withoutUpdatedViews(ctx, q.Topic, nil, copies)...)
 		p.holders = addHolders(p.holders, s.unattributedCopies(ctx, q)...)
 	}
 	s.addSinkWarnings(p)

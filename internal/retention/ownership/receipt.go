@@ -142,8 +142,9 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 			p.warn(notice.ErasureUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
 		}
 	}
-	copies := r.Copies
+	copies := slices.Clone(r.Copies)
 	for _, topic := range r.Topics {
+		s.markOldEventViews(topic, copies)
 		copies = s.withoutUpdatedViews(ctx, topic, r.Request.coverageOf(topic).NewestRemovals, copies)
 	}
 	p.addRecorded(copies)

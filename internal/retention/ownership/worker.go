@@ -346,7 +346,7 @@ const omittedReasons = "may have data for further reasons, which are too many to
 func addHolder(all []receipt.Holder, h receipt.Holder) []receipt.Holder {
 	isExcess := len(all) >= maxHolders && !retention.IsDelayedCopy(h) && !slices.Contains(all, h)
 	if isExcess && slices.ContainsFunc(all, h.IsSamePlace) {
-		h.Reason = omittedReasons
+		h = receipt.NewHolder(h.Kind, h.Name, omittedReasons)
 	}
 	if slices.Contains(all, h) {
 		return all

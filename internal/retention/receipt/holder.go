@@ -1,7 +1,12 @@
 package receipt
 
 // Holder is a party that may still have a copy of erased events.
-type Holder struct{ Kind, Name, Reason string }
+type Holder struct {
+	Kind, Name, Reason string
+	// EventsOf is set only in an owner's record, to the topic from whose events a view computes its rows. The receipt omits
+	// such a view once it has applied the topic's removals. Release 0.6 drops it.
+	EventsOf string `json:",omitempty"`
+}
 
 // Values of Holder.Kind, with the files that decide them. The package comment describes how to add one.
 const (
