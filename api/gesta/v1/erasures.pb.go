@@ -7,12 +7,13 @@
 package gestav1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 )
 
 const (
@@ -305,7 +306,7 @@ type Erasure struct {
 	Before bool `protobuf:"varint,11,opt,name=before,proto3" json:"before,omitempty"`
 	// The number of pending timers and undelivered commands of the entity that were discarded. Unset if there were none.
 	UndeliveredActions *uint64 `protobuf:"varint,12,opt,name=undelivered_actions,json=undeliveredActions,proto3,oneof" json:"undelivered_actions,omitempty"`
-	// What later builds of the handler must do, if a single event of an entity is erased. Only Erase sets it.
+	// What later builds of the handler must do, if a single event of an entity is erased.
 	Warning *string `protobuf:"bytes,13,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
 	// Who made the request. Set only if an audit resource existed at that time.
 	Caller *Caller `protobuf:"bytes,14,opt,name=caller,proto3,oneof" json:"caller,omitempty"`

@@ -142,9 +142,6 @@ func (c *EraseCmd) Run(a *command.App) error {
 	noteDiscardedActions(a, all)
 	noteRemainingCopies(a, all)
 	noteMissing(a, all)
-	if len(all) > 0 && all[0].Warning != "" { // single events all belong to one stream
-		a.Note("warning: %s", display.EscapeForTerminal(all[0].Warning))
-	}
 	some := slices.DeleteFunc(all, isMissing)
 	if len(some) == 0 {
 		return nil
@@ -379,8 +376,8 @@ func noteRemainingCopies(a *command.App, all []client.Erasure) {
 	printed := map[client.ErasureHolder]bool{}
 	warned := map[string]bool{}
 	for _, e := range all {
-		for _, warning := range e.Warnings {
-			if !warned[warning] {
+		for _, warning := range slices.Concat(e.Warnings, []string{e.Warning}) {
+			if warning != "" && !warned[warning] {
 				warned[warning] = true
 				a.Note("warning: %s", display.EscapeForTerminal(warning))
 			}

@@ -85,6 +85,8 @@ func Of(f Facts) (r Receipt) {
 	}
 	r.warnOfOtherRows(e, f.SinkWarnings)
 	if e.HasSnapshot {
+		// The handlers that are attached now may be of a later build, so their states need not be the snapshot's.
+		r.LaterBuilds = laterBuildsWarning(e, "a snapshot")
 		r.warnOfState(e)
 	}
 	if request := e.NewestRequest(); request != nil { // a restore repeats no deletion, so a backup cannot lack one

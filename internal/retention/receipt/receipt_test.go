@@ -146,7 +146,7 @@ var table = []row{
 	}, "erased", "topic copy: first", "topic copy: second", "view copy: rows"),
 	listed("other rows", otherRows, "erased", "sink_deletes_other_rows: tenant"),
 	listed("event of an entity", all(asEvent, otherRows, func(f *Facts) { f.Record.HasSnapshot = true }),
-		"erased", "state_not_erased: people/ann"),
+		"erased", "state_not_erased: people/ann", "later builds: only from a snapshot; "),
 
 	// Parts of an owner's receipt
 	listed("part", all(backup(current(1, 2)), otherRows, part(Part{End: 3})), "erased"),

@@ -34,7 +34,7 @@ func OfRequest(q Request) (r Receipt) {
 		r.add(oldTimelineHolders(q.OldTimelines))
 	}
 	if e.isEventOfStream() && q.States != "" {
-		r.LaterBuilds = laterBuildsWarning(e, q.States)
+		r.LaterBuilds = laterBuildsWarning(e, "a snapshot ("+q.States+")")
 		r.warnOfState(e)
 	}
 	if e.IsNewRequest() {

@@ -26,11 +26,11 @@ func (r *Receipt) warnOfState(e *Record) {
 		"may still contain data of the erased event; if they do, erase the whole stream", e.Topic, e.Key))
 }
 
-// laterBuildsWarning returns the value of Receipt.LaterBuilds. states is that of Request.
-func laterBuildsWarning(e *Record, states string) string {
-	return fmt.Sprintf("without the erased event, entity %s/%s can be loaded only from a snapshot (%s); "+
+// laterBuildsWarning returns the value of Receipt.LaterBuilds.
+func laterBuildsWarning(e *Record, snapshot string) string {
+	return fmt.Sprintf("without the erased event, entity %s/%s can be loaded only from %s; "+
 		"a build with another state version must declare how to read that snapshot (old_states), "+
-		"or the entity's commands will fail", e.Topic, e.Key, states)
+		"or the entity's commands will fail", e.Topic, e.Key, snapshot)
 }
 
 // warnOfUnchangedValues warns about erasing a single event of a row that is captured from PostgreSQL.

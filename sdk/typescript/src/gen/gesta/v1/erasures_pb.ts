@@ -183,7 +183,7 @@ export type Erasure = Message<"gesta.v1.Erasure"> & {
   undeliveredActions?: bigint;
 
   /**
-   * What later builds of the handler must do, if a single event of an entity is erased. Only Erase sets it.
+   * What later builds of the handler must do, if a single event of an entity is erased.
    *
    * @generated from field: optional string warning = 13;
    */
