@@ -68,6 +68,8 @@ var table = []row{
 	listed("dropped table of another history", view(ViewProgress{Topic: "orders", Shard: 1, UpTo: 99, History: 2}),
 		"removed", "node n2: being cleared"),
 	listed("unknown tables", view(ViewProgress{}), "removed", "node n2: being cleared"),
+	listed("unknown tables before the rewrite", all(asDeletion, view(ViewProgress{})),
+		"removed", "node n1: set a deadline", "node n2: being cleared"),
 	listed("unknown tables, wiped", view(ViewProgress{AnyTopicUpTo: map[uint32]uint64{1: 5}}), "erased"),
 	listed("unreachable nodes are named once", func(f *Facts) {
 		f.Cluster.Nodes = nil
@@ -153,6 +155,14 @@ var table = []row{
 	listed("key deleted again", all(reusedAndDeleted, part(Part{End: 3})), "erased"),
 	listed("that deletion", all(reusedAndDeleted, part(Part{End: 6})), "removed", "node n1: set a deadline"),
 	listed("part of release 0.5", all(reusedAndDeleted, part(Part{})), "erased"),
+	listed("deletion after a request that found no stream", all(func(f *Facts) { f.Record.Unmatched = true },
+		reusedAndDeleted, part(Part{})), "removed", "node n1: set a deadline"),
+	listed("topic recreated on another shard", func(f *Facts) {
+		former := f.Record
+		former.Since = day(1)
+		f.Record.Removal = 0
+		f.Record, _ = Part{End: 3, Events: 2, Since: day(3)}.Record([]Record{former, f.Record})
+	}, "removed", "node n1: will be rewritten"),
 	listed("older erasures in restore points", all(backup(withPoints), representing(Oldest{Event: day(1)})),
 		"erased", "backup b: delete before", "backup b: delete during"),
 	listed("older erasures skipped", all(reader(restarted(day(3))), representing(Oldest{Deletion: day(2)})),
