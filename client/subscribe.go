@@ -2,7 +2,10 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"strconv"
 	"time"
 )
 
@@ -20,6 +23,23 @@ type Delivery struct {
 	Repeated bool
 	// Late is true if the event was parked individually, so later events of its stream may have been delivered first.
 	Late bool
+	// IdempotencyKey identifies the event to another system, such as a payment provider. Unlike the event's ID, it is
+	// unique across streams and subscriptions. It is the same on every redelivery, until the subscription is restarted.
+	IdempotencyKey string
+}
+
+// idempotencyKey returns the key that docs/reference/subscriptions.md specifies for all SDKs. It needs both the ID and
+// the revision. A stream can reuse the ID place/0 after the deduplication window, and a node that has been reset gives
+// revision 1 to another event.
+func idempotencyKey(subscription string, d *Delivery) string {
+	revision, restart := strconv.FormatUint(d.Revision, 10), strconv.FormatInt(d.Restart, 10)
+	text := make([]byte, 0, 256)
+	for _, part := range []string{subscription, d.Topic, d.Key, d.Source, d.ID, revision, restart} {
+		text = strconv.AppendInt(text, int64(len(part)), 10)
+		text = append(append(text, ':'), part...)
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:])
 }
 
 // SubscribeOptions configures a consumer. The zero value handles one event at a time.
@@ -49,9 +69,12 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 	accepted := false
 	for tries := 1; ; tries++ {
 		n, token := c.nodes.current(), c.tokens.ensure(ctx)
-		s := &subscriber{client: c, node: n, handle: handle, concurrency: max(o.Concurrency, 1), ready: make(chan struct{}, 1), tasks: map[string]context.CancelFunc{}}
+		s := &subscriber{
+			client: c, node: n, name: name, handle: handle, concurrency: max(o.Concurrency, 1),
+			ready: make(chan struct{}, 1), tasks: map[string]context.CancelFunc{},
+		}
 		began := time.Now()
-		err := s.run(ctx, name)
+		err := s.run(ctx)
 		if s.responded || time.Since(began) > outageResetInterval { // an idle subscription sends nothing
 			refused, accepted = 0, true
 		}

@@ -24,6 +24,7 @@ import (
 type subscriber struct {
 	client      *Client
 	node        *node
+	name        string // of the subscription
 	handle      func(context.Context, *Delivery) error
 	concurrency int
 	stream      grpc.ClientStream
@@ -46,7 +47,7 @@ var consumeDesc = grpc.StreamDesc{StreamName: "Consume", ClientStreams: true, Se
 const finalAckTimeout = 2 * time.Second
 
 // run handles deliveries until ctx is done or the connection closes, and then waits for the running handlers.
-func (s *subscriber) run(ctx context.Context, name string) error {
+func (s *subscriber) run(ctx context.Context) error {
 	lifetimeCtx, cancel := context.WithCancel(withTraceMetadata(context.WithoutCancel(ctx)))
 	defer cancel()
 	defer s.client.health.watch(s.node, cancel)()
@@ -54,7 +55,7 @@ func (s *subscriber) run(ctx context.Context, name string) error {
 	var err error
 	s.stream, err = s.node.conn.NewStream(lifetimeCtx, &consumeDesc, gestav1.Subscriptions_Consume_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
-		err = s.send(&gestav1.ConsumeRequest{Name: name, Max: proto.Uint32(uint32(s.concurrency))})
+		err = s.send(&gestav1.ConsumeRequest{Name: s.name, Max: proto.Uint32(uint32(s.concurrency))})
 	}
 	if err != nil {
 		return s.failure(err)
@@ -169,6 +170,7 @@ func (s *subscriber) accept(ctx context.Context, frame []byte) error {
 			if err != nil {
 				return err
 			}
+			d.IdempotencyKey = idempotencyKey(s.name, d)
 			s.startHandler(ctx, attempt, d)
 		case f.Is(2, wire.Bytes):
 			s.mu.Lock()

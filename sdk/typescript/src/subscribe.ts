@@ -1,3 +1,5 @@
+import { createHash } from "node:crypto";
+
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
@@ -27,6 +29,12 @@ export interface Delivery extends RecordedEvent {
   repeated: boolean;
   /** Whether the event was parked on its own, so that later events of its stream may have been delivered first. */
   late: boolean;
+  /**
+   * Identifies the event to another system, such as a payment provider. Unlike `id`, it is unique across streams and
+   * subscriptions. It is the same on every redelivery, until the subscription is restarted. Every delivery that the SDK
+   * passes to a callback has it, but it is not enumerable, so a copy such as `{ ...delivery }` does not.
+   */
+  readonly idempotencyKey?: string;
 }
 
 /**
@@ -65,7 +73,7 @@ export async function subscribe(cluster: Cluster, name: string, handle: Delivery
     let failure: Failure | undefined;
     try {
       const stream = await reconnector.open(Subscriptions.method.consume, first, cluster.closed);
-      await new Consumer(stream, handle, Boolean(options.raw), cluster.settings.logger).run(stop, () => reconnector.responded());
+      await new Consumer(name, stream, handle, Boolean(options.raw), cluster.settings.logger).run(stop, () => reconnector.responded());
     } catch (error) {
       failure = asFailure(error);
     }
@@ -79,6 +87,7 @@ class Consumer {
   #verdicts: Verdict[] = [];
 
   constructor(
+    private readonly name: string,
     private readonly stream: Stream,
     private readonly handle: DeliveryHandler,
     private readonly raw: boolean,
@@ -130,7 +139,7 @@ class Consumer {
   async #call(message: DeliveryMessage, signal: AbortSignal): Promise<Verdict | undefined> {
     let result: unknown;
     try {
-      result = await this.handle(decodeDelivery(message, this.raw), { signal });
+      result = await this.handle(decodeDelivery(this.name, message, this.raw), { signal });
       if (!(result instanceof Park || result instanceof Retry)) return {};
     } catch (error) {
       result = error;
@@ -155,8 +164,9 @@ class Consumer {
   }
 }
 
-function decodeDelivery({ event = create(RecordedEventSchema), state, failures, restart, repeated, late }: DeliveryMessage, raw: boolean): Delivery {
-  return {
+function decodeDelivery(subscription: string, message: DeliveryMessage, raw: boolean): Delivery {
+  const { event = create(RecordedEventSchema), state, failures, restart, repeated, late } = message;
+  const delivery = {
     ...decodeEvent(new FieldReader(toBinary(RecordedEventSchema, event)), raw),
     state: state && (raw ? new Uint8Array(state.data) : decode(state)),
     failures,
@@ -164,4 +174,15 @@ function decodeDelivery({ event = create(RecordedEventSchema), state, failures, 
     repeated,
     late,
   };
+  // An enumerable member would break a program that passes the rest of a delivery to `append`, which refuses unknown
+  // members: `const { state, failures, restart, repeated, late, ...event } = delivery`.
+  return Object.defineProperty(delivery, "idempotencyKey", { get: () => idempotencyKey(subscription, message) });
+}
+
+/** Returns the key that docs/reference/subscriptions.md specifies for all SDKs. */
+function idempotencyKey(subscription: string, message: DeliveryMessage): string {
+  const { topic, key, event, revision } = message.event ?? create(RecordedEventSchema);
+  const parts = [subscription, topic, key, event?.source ?? "", event?.id ?? "", `${revision}`, `${message.restart}`];
+  const text = parts.map((part) => `${Buffer.byteLength(part)}:${part}`).join("");
+  return createHash("sha256").update(text).digest("hex");
 }

@@ -20,6 +20,7 @@ class Consumer:
     """One connection of a consumer. `send` queues an encoded request, or None to close the stream."""
 
     def __init__(self, name: str, concurrency: int, send: Callable[[bytes | None], None]) -> None:
+        self._name = name
         self._send = send
         self._lock = threading.Lock()
         self._running: set[str] = set()
@@ -31,7 +32,7 @@ class Consumer:
         """Return the deliveries to handle, by attempt, and the attempts that the server has taken back."""
         response = consumers_pb2.ConsumeResponse.FromString(data)
         with self._lock:
-            deliveries = {} if self._leaving else {d.attempt: Delivery(d) for d in response.deliveries}
+            deliveries = {} if self._leaving else {d.attempt: Delivery(d, self._name) for d in response.deliveries}
             self._running.update(deliveries)
         return deliveries, list(response.late)
 

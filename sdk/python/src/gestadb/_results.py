@@ -1,6 +1,7 @@
 """The values that calls return. Those with application data wrap a Protobuf message and decode it on demand."""
 
 import builtins
+import hashlib
 from abc import ABC
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -130,7 +131,8 @@ def snapshot_of(state: entities_pb2.EntityState) -> Snapshot:
 class Delivery(RecordedEvent):
     """An event that a subscription has delivered."""
 
-    def __init__(self, delivery: consumers_pb2.Delivery) -> None:
+    def __init__(self, delivery: consumers_pb2.Delivery, subscription: str = "") -> None:
+        self._subscription = subscription
         self._delivery, recorded = delivery, delivery.event
         self.topic, self.key, self.revision, self.offset = (
             recorded.topic,
@@ -165,6 +167,18 @@ class Delivery(RecordedEvent):
     def late(self) -> bool:
         """Whether the event was parked on its own, so that later events of its stream may have come first."""
         return self._delivery.late
+
+    @property
+    def idempotency_key(self) -> str:
+        """Identifies the event to another system, such as a payment provider.
+
+        Unlike `id`, it is unique across streams and subscriptions. It is the same on every redelivery, until the
+        subscription is restarted.
+        """
+        # docs/reference/subscriptions.md specifies it for all SDKs.
+        parts = [self._subscription, self.topic, self.key, self.source, self.id, str(self.revision), str(self.restart)]
+        text = b"".join(b"%d:%b" % (len(part), part) for part in map(str.encode, parts))
+        return hashlib.sha256(text).hexdigest()
 
 
 @dataclass(frozen=True, slots=True)

@@ -72,7 +72,7 @@ final class ConsumerWorker extends Worker {
                     reconnector.responded();
                     waiting.removeIf(task -> frame.getLateList().contains(((Lease) task).delivery.proto.getAttempt()));
                     frame.getDeliveriesList()
-                            .forEach(event -> threads.execute(new Lease(exchange, new Delivery(event))));
+                            .forEach(event -> threads.execute(new Lease(exchange, new Delivery(join.getName(), event))));
                 }
             }
         } finally { // The next connection must not deliver an event that is still being processed.

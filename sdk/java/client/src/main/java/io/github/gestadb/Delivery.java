@@ -1,7 +1,14 @@
 package io.github.gestadb;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
+
 import io.github.gestadb.internal.entity.Definition;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** An event that a subscription has delivered to this consumer. */
 public final class Delivery extends RecordedEvent {
@@ -14,8 +21,11 @@ public final class Delivery extends RecordedEvent {
 
     final io.github.gestadb.v1.Delivery proto;
 
-    Delivery(io.github.gestadb.v1.Delivery proto) {
+    private final String subscription;
+
+    Delivery(String subscription, io.github.gestadb.v1.Delivery proto) {
         super(proto.getEvent());
+        this.subscription = subscription;
         this.proto = proto;
     }
 
@@ -37,6 +47,23 @@ public final class Delivery extends RecordedEvent {
     /** Reports whether the event was parked, so that later ones may have been delivered first. */
     public boolean late() {
         return proto.getLate();
+    }
+
+    /**
+     * Identifies the event to another system, such as a payment provider. Unlike {@link #id}, it is unique across streams
+     * and subscriptions. It is the same on every redelivery, until the subscription is restarted.
+     */
+    public String idempotencyKey() {
+        // docs/reference/subscriptions.md specifies it for all SDKs.
+        String source = proto.getEvent().getEvent().getSource();
+        String text = Stream.of(subscription, topic(), key(), source, id(), "" + revision(), "" + restart())
+                .map(part -> part.getBytes(UTF_8).length + ":" + part)
+                .collect(joining());
+        try {
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new AssertionError("every JVM has SHA-256", e);
+        }
     }
 
     /** Returns the encoded state after the event, if the subscription sets {@code with_state}. */
