@@ -103,6 +103,7 @@ type Client struct {
 	shortQueries   shortQueries
 	serverWarnings warninglog.Log
 	build          *startedBuild // nil unless Start has created the client
+	consumers      consumers
 	closeOnce      sync.Once
 
 	cluster             string         // see clusterKey
@@ -181,10 +182,13 @@ func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conn
 }
 
 // Close closes the client and waits for its goroutines to exit. Appends and commands in flight fail with
-// [CodeUnknownOutcome] if they were sent, and with [CodeUnavailable] otherwise. Open reads fail. A client that [Start]
-// has returned first drains its handler; see [Service.DrainTimeout].
+// [CodeUnknownOutcome] if they were sent, and with [CodeUnavailable] otherwise. Open reads fail.
+//
+// Close first finishes the events that the consumers of [Client.Consume] are handling. A client that [Start] has
+// returned then drains its handler; see [Service.DrainTimeout].
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
+		c.consumers.drain() // a consumer may still send commands to the handler
 		c.build.drain()
 		c.stop()
 		c.appends.close()

@@ -119,9 +119,9 @@
 // [Client.Query] runs SQL over the views that the server maintains, and sees every earlier write. [Client.Watch] follows
 // the result of a query.
 //
-// [Client.Project] applies events exactly once to tables in the program's own database. [Client.Subscribe] joins a
-// consumer group, for which the server tracks the acknowledged events. The subscription can include the state after
-// each event.
+// [Client.Project] applies events exactly once to tables in the program's own database. [Client.Consume] joins a
+// consumer group in the background, and [Client.Subscribe] does so in the calling goroutine. The server tracks the
+// acknowledged events. The subscription can include the state after each event.
 //
 // # Testing
 //

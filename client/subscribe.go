@@ -60,10 +60,17 @@ type SubscribeOptions struct {
 // back because the connection was lost.
 //
 // If the connection breaks or the server stops, Subscribe reconnects to another node, retrying indefinitely. Once ctx
-// is done, it waits for the events in progress and returns nil.
+// is done, it waits for the events in progress and returns nil. To run it in the background, use [Client.Consume].
 //
 // Errors: CodeNotFound if the subscription does not exist, CodeInvalid if it has a sink.
 func (c *Client) Subscribe(ctx context.Context, name string, handle func(context.Context, *Delivery) error, o SubscribeOptions) error {
+	return c.subscribe(ctx, ctx, name, handle, o)
+}
+
+// subscribe is like Subscribe, but derives the contexts that it passes to handle from handleCtx.
+func (c *Client) subscribe(
+	ctx, handleCtx context.Context, name string, handle func(context.Context, *Delivery) error, o SubscribeOptions,
+) error {
 	var outageState outage
 	var refused authFailures
 	accepted := false
@@ -74,7 +81,7 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 			ready: make(chan struct{}, 1), tasks: map[string]context.CancelFunc{},
 		}
 		began := time.Now()
-		err := s.run(ctx)
+		err := s.run(ctx, handleCtx)
 		if s.responded || time.Since(began) > outageResetInterval { // an idle subscription sends nothing
 			refused, accepted = 0, true
 		}

@@ -47,7 +47,8 @@ var consumeDesc = grpc.StreamDesc{StreamName: "Consume", ClientStreams: true, Se
 const finalAckTimeout = 2 * time.Second
 
 // run handles deliveries until ctx is done or the connection closes, and then waits for the running handlers.
-func (s *subscriber) run(ctx context.Context) error {
+// Their contexts derive from handleCtx.
+func (s *subscriber) run(ctx, handleCtx context.Context) error {
 	lifetimeCtx, cancel := context.WithCancel(withTraceMetadata(context.WithoutCancel(ctx)))
 	defer cancel()
 	defer s.client.health.watch(s.node, cancel)()
@@ -60,7 +61,7 @@ func (s *subscriber) run(ctx context.Context) error {
 	if err != nil {
 		return s.failure(err)
 	}
-	tasks, end := context.WithCancel(ctx)
+	tasks, end := context.WithCancel(handleCtx)
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)

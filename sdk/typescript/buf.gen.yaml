@@ -18,6 +18,7 @@ inputs:
       - gesta.v1.Runtime.Attach
       - gesta.v1.Builds.StartBuild
       - gesta.v1.Subscriptions.Consume
+      - gesta.v1.Subscriptions.Settle
       - gesta.v1.Subscriptions.WaitForSubscription
       - gesta.v1.Resources.ApplyResources
       - gesta.v1.Constraints

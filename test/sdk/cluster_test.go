@@ -6,6 +6,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +24,8 @@ import (
 // cluster is three real nodes and a client for checking them.
 type cluster struct {
 	*localcluster.Fleet
-	db *client.Client
+	db  *client.Client
+	dir string
 }
 
 func startCluster(t *testing.T) *cluster {
@@ -31,7 +34,8 @@ func startCluster(t *testing.T) *cluster {
 	t.Setenv("GESTA_LIMITS_COMMIT_EVENTS", "256")
 	t.Setenv("GESTA_LIMITS_SEGMENT_BYTES", "16MiB")
 	ports := func() string { return fmt.Sprint("127.0.0.1:", testkit.FreePorts(t, 3)) }
-	fleet, err := localcluster.New(localcluster.Options{Program: testbin.Gesta(t), Dir: t.TempDir(), Nodes: 3, GRPC: ports(), HTTP: ports(), Peer: ports()})
+	dir := t.TempDir()
+	fleet, err := localcluster.New(localcluster.Options{Program: testbin.Gesta(t), Dir: dir, Nodes: 3, GRPC: ports(), HTTP: ports(), Peer: ports()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,20 +45,46 @@ func startCluster(t *testing.T) *cluster {
 		}
 		fleet.Close(context.Background())
 	})
+	c := &cluster{Fleet: fleet, dir: dir}
+	c.start(t)
+	c.connect(t)
+	return c
+}
+
+// start starts all nodes, and waits until the cluster is stable.
+func (c *cluster) start(t *testing.T) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	if err := fleet.StartAll(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if err := fleet.WaitStable(ctx); err != nil {
-		t.Fatal(err)
-	}
-	db, err := client.New(client.Options{Addrs: fleet.Addrs(), Timeout: testkit.Timeout})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.StartAll(ctx))
+}
+
+func (c *cluster) connect(t *testing.T) {
+	t.Helper()
+	db, err := client.New(client.Options{Addrs: c.Addrs(), Timeout: testkit.Timeout})
+	must(t, err)
 	t.Cleanup(func() { db.Close() })
-	return &cluster{fleet, db}
+	c.db = db
+}
+
+func (c *cluster) killAll(t *testing.T) {
+	t.Helper()
+	for _, n := range c.Nodes() {
+		if c.Running(n) {
+			must(t, c.Kill(n))
+		}
+	}
+}
+
+// reset replaces the cluster with an empty one at the same addresses.
+func (c *cluster) reset(t *testing.T) {
+	t.Helper()
+	c.killAll(t)
+	for _, n := range c.Nodes() {
+		must(t, os.RemoveAll(filepath.Join(c.dir, n.ID)))
+	}
+	c.start(t)
+	c.connect(t)
 }
 
 func (c *cluster) env() string { return "GESTA_ADDR=" + strings.Join(c.Addrs(), ",") }

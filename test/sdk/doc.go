@@ -4,6 +4,7 @@
 // From there, they run the handler and client scripts of client/conformance, and a short example that must also pass
 // the type checker. Then they and the Go client write to and follow a cluster of three nodes whose leader is killed.
 // Their handlers' entities must follow the leadership from node to node.
+// Their consumers must receive every event through a failover, a restart of all nodes and a reset.
 // Each example read side is killed and restarted while it indexes accounts.
 // In the long tier, the SDKs also run against the server of each release.
 //

@@ -24,10 +24,11 @@ func javaProgram(classPath, class string) []string {
 func installJava(t *testing.T, dir string) []sdk {
 	testbin.InstallSDK(t, "java", dir)
 	return []sdk{{
-		name:    "java",
-		dir:     dir,
-		driver:  javaProgram("lib/*", "conformance.Driver"),
-		handler: javaProgram("lib/*", "conformance.Handler"),
+		name:     "java",
+		dir:      dir,
+		driver:   javaProgram("lib/*", "conformance.Driver"),
+		handler:  javaProgram("lib/*", "conformance.Handler"),
+		consumer: javaProgram("lib/*", root+"/test/sdk/testdata/Consumer.java"),
 	}}
 }
 

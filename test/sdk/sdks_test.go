@@ -26,6 +26,7 @@ type sdk struct {
 	name            string
 	dir             string // the project
 	driver, handler []string
+	consumer        []string // see consumerProcess
 	search          []string // the example read side, if there is one
 }
 
@@ -84,10 +85,15 @@ func TestSDKs(t *testing.T) {
 		}
 	}
 
-	all := append(slices.Clone(sdks), sdk{name: "go", driver: []string{testbin.Build(t, "test/apps/driver")}})
+	all := append(slices.Clone(sdks), sdk{
+		name:     "go",
+		driver:   []string{testbin.Build(t, "test/apps/driver")},
+		consumer: []string{testbin.Build(t, "test/apps/consumer")},
+	})
 	t.Run("proxies", func(t *testing.T) { forEach(t, all, testProxies) })
 	t.Run("oversized state", func(t *testing.T) { forEach(t, all, testOversizedState) })
 	t.Run("oversized frame", func(t *testing.T) { forEach(t, all, testOversizedFrame) })
+	t.Run("consume", func(t *testing.T) { testConsume(t, all) })
 
 	c := startCluster(t)
 	t.Run("shows", func(t *testing.T) {
@@ -116,12 +122,15 @@ func forEach(t *testing.T, sdks []sdk, test func(*testing.T, sdk)) {
 
 func installPython(t *testing.T, dir string) []sdk {
 	testbin.InstallSDK(t, "python", dir)
-	copyFiles(t, dir, "sdk/python/conformance/*.py", "test/sdk/testdata/shows.py.txt")
+	copyFiles(t, dir, "sdk/python/conformance/*.py", "test/sdk/testdata/shows.py.txt", "test/sdk/testdata/consumer.py.txt")
 	python := filepath.Join(dir, ".venv/bin/python")
 	blocking := sdk{name: "python", dir: dir, driver: []string{python, "driver.py"}, handler: []string{python, "handler.py"}}
 	blocking.search = []string{python, "-B", root + "/examples/python/search.py"}
 	run(t, blocking.command(root+"/bin/.sdk/venv/bin/mypy", "--strict", "--python-executable", python, "shows.py"))
-	return []sdk{blocking, {name: "python-async", dir: dir, driver: []string{python, "driver.py", "--async"}, handler: []string{python, "handler.py", "--async"}}}
+	blocking.consumer = []string{python, "consumer.py"}
+	async := sdk{name: "python-async", dir: dir, driver: []string{python, "driver.py", "--async"}, handler: []string{python, "handler.py", "--async"}}
+	async.consumer = []string{python, "consumer.py", "--async"}
+	return []sdk{blocking, async}
 }
 
 func installTypeScript(t *testing.T, dir string) []sdk {
@@ -132,6 +141,8 @@ func installTypeScript(t *testing.T, dir string) []sdk {
 		sources = append(sources, "example/"+name)
 	}
 	s.search = []string{"node", dir + "/example/search.js"}
+	copyFiles(t, dir, "test/sdk/testdata/consumer.mjs.txt")
+	s.consumer = []string{"node", "consumer.mjs"}
 	run(t, s.command(append([]string{dir + "/node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--skipLibCheck"}, sources...)...))
 	return []sdk{s}
 }

@@ -36,7 +36,7 @@ import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
 import { interruption, unary, type Write } from "./retry.js";
 import { type Run, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
 import { serviceOf, serviceOptions } from "./service.js";
-import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
+import { checkHandler, type DeliveryHandler, type SubscribeOptions, subscriber } from "./subscribe.js";
 import { type Table, tableOf } from "./tables.js";
 import { dateOf } from "./time.js";
 import { encodeCommand, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
@@ -344,10 +344,8 @@ export class Client {
    * the event is redelivered. Reconnects without limit, and resolves when the signal is aborted or the client is closed.
    */
   async subscribe(name: string, handle: DeliveryHandler, options: SubscribeOptions = {}): Promise<void> {
-    if (typeof handle !== "function") throw invalid("handle", "must be a function");
-    // Calling a generator function does not run its body, so its events would be acknowledged without being handled.
-    if (Object.prototype.toString.call(handle).includes("Generator")) throw invalid("handle", "must not be a generator");
-    return this.#run(this.#consumers, options.signal, (stop) => subscribe(this.#cluster, name, handle, options, stop));
+    checkHandler(handle);
+    return this.#run(this.#consumers, options.signal, (stop) => subscriber(this.#cluster, name, handle, options)(stop));
   }
 
   /** Validates a command and sends it to an entity. Resolves when the outcome is durable. */
@@ -559,11 +557,12 @@ export class Client {
   }
 
   /**
-   * Returns the means for `start` to call the cluster and to run a handler.
+   * Returns the means for `start` to call the cluster and to run a handler and consumers.
    * @internal
    */
-  buildChannel(): { cluster: Cluster; run: Run } {
-    return { cluster: this.#cluster, run: (signal, job) => this.#run(this.#handlers, signal, job) };
+  buildChannel(): { cluster: Cluster; run: Run; consumers: Jobs } {
+    const run: Run = (signal, job) => this.#run(this.#handlers, signal, job);
+    return { cluster: this.#cluster, run, consumers: this.#consumers };
   }
 
   /**

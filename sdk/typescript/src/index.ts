@@ -24,6 +24,7 @@ export type { Encoded, Schema } from "./codec.js";
 export { bytes } from "./codec.js";
 export type { AppendCondition, EventQuery, QueryItem } from "./conditions.js";
 export type { ConstraintStatus } from "./constraints.js";
+export type { ConsumeHandler, ConsumeOptions } from "./consume.js";
 export type {
   Command,
   CommandInput,

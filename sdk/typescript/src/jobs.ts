@@ -12,6 +12,10 @@ export class Jobs {
     return this.#running.size === 0;
   }
 
+  get draining(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
   /** Runs a job, whose signal is aborted by `signal` and by `drain`. */
   async run(signal: AbortSignal | undefined, job: (stop: AbortSignal) => Promise<void>): Promise<void> {
     const [stop, detach] = linked(signal, this.#stopping.signal);

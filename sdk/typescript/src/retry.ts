@@ -19,9 +19,9 @@ export const MAX_RETRY_DELAY_MS = 500;
 const MIN_SLOW_ATTEMPT_MS = 1000;
 /** With less time left, an attempt could only turn a definite failure into an unknown outcome. */
 const MIN_ATTEMPT_MS = 5;
-const MAX_RECONNECT_DELAY_MS = 2000;
+export const MAX_RECONNECT_DELAY_MS = 2000;
 /** How long a stream must go without a failure before the next one counts as a new outage. */
-const OUTAGE_RESET_MS = 10_000;
+export const OUTAGE_RESET_MS = 10_000;
 
 /** Describes a call that writes. */
 export interface Write {

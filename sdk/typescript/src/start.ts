@@ -5,6 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { BuildCall } from "./build-call.js";
 import { Client } from "./client.js";
 import { checkArray, checkFlag, checkMembers, checkString } from "./codec.js";
+import { consume, type ConsumeHandler, type ConsumeOptions } from "./consume.js";
 import type { AnyEntity } from "./entity.js";
 import { type BuildDeclaration, BuildDeclarationSchema } from "./gen/gesta/v1/builds_pb.js";
 import { checkTimeout, type ClientOptions, connectionOptions } from "./options.js";
@@ -35,6 +36,16 @@ const stopSignals = ["SIGINT", "SIGTERM"] as const;
  * keeps the process running until it is closed.
  */
 export class StartedClient extends Client {
+  /**
+   * Runs `subscribe` in the background until the client is closed. It fails at once unless the subscription is a consumer
+   * group. Afterwards, it retries every error with backoff, and logs each once. `close` lets the callbacks in progress
+   * finish, without aborting their signals.
+   */
+  consume(name: string, handle: ConsumeHandler, options: ConsumeOptions = {}): Promise<void> {
+    const { cluster, consumers } = this.buildChannel();
+    return consume(cluster, consumers, name, handle, options);
+  }
+
   /** Resolves when the process receives SIGINT or SIGTERM, or the client is closed. Call `close` afterwards. */
   async wait(): Promise<void> {
     const signaled = new AbortController();

@@ -5,7 +5,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Cluster } from "./cluster.js";
 import { checkInteger, checkMembers, checkString, decode } from "./codec.js";
-import { messageOf, Park, Retry, stackOf, truncate } from "./errors.js";
+import { invalid, messageOf, Park, Retry, stackOf, truncate } from "./errors.js";
 import { decodeEvent, type RecordedEvent } from "./events.js";
 import { ConsumeRequestSchema, ConsumeResponseSchema, type Delivery as DeliveryMessage, type VerdictSchema } from "./gen/gesta/v1/consumers_pb.js";
 import { RecordedEventSchema } from "./gen/gesta/v1/event_pb.js";
@@ -39,7 +39,7 @@ export interface Delivery extends RecordedEvent {
 
 /**
  * Handles a delivery. The event is acknowledged when the callback has returned and its promise has been fulfilled. The
- * signal is aborted when the consumer stops or the server takes the event back.
+ * signal is aborted when the server takes the event back, or when `subscribe` stops.
  */
 export type DeliveryHandler = (delivery: Delivery, context: { signal: AbortSignal }) => unknown;
 
@@ -61,24 +61,38 @@ const MAX_DELAY_MS = 1e12;
 const FINAL_ACK_TIMEOUT_MS = 2000;
 
 /**
- * Consumes a subscription until `stop` is aborted.
+ * Checks that a callback can handle deliveries.
  * @internal
  */
-export async function subscribe(cluster: Cluster, name: string, handle: DeliveryHandler, options: SubscribeOptions, stop: AbortSignal): Promise<void> {
+export function checkHandler(handle: unknown): void {
+  if (typeof handle !== "function") throw invalid("handle", "must be a function");
+  // Calling a generator function does not run its body, so its events would be acknowledged without being handled.
+  if (Object.prototype.toString.call(handle).includes("Generator")) throw invalid("handle", "must not be a generator");
+}
+
+/**
+ * Checks the arguments, and returns a function that consumes a subscription until `stop` is aborted. With `finish`, that
+ * does not abort the signals of the callbacks in progress.
+ * @internal
+ */
+export function subscriber(cluster: Cluster, name: string, handle: DeliveryHandler, options: SubscribeOptions, finish = false) {
   checkMembers(options, ["concurrency", "raw", "signal"], "options");
   const max = checkInteger(options.concurrency ?? 1, "concurrency", 1, 1000);
   const first = toBinary(ConsumeRequestSchema, create(ConsumeRequestSchema, { name: checkString(name, "name"), max }));
-  const reconnector = new Reconnector(cluster, `the consumer of ${name}`, stop);
-  while (!stop.aborted) {
-    let failure: Failure | undefined;
-    try {
-      const stream = await reconnector.open(Subscriptions.method.consume, first, cluster.closed);
-      await new Consumer(name, stream, handle, Boolean(options.raw), cluster.settings.logger).run(stop, () => reconnector.responded());
-    } catch (error) {
-      failure = asFailure(error);
+  return async (stop: AbortSignal): Promise<void> => {
+    const reconnector = new Reconnector(cluster, `the consumer of ${name}`, stop);
+    while (!stop.aborted) {
+      let failure: Failure | undefined;
+      try {
+        const stream = await reconnector.open(Subscriptions.method.consume, first, cluster.closed);
+        const consumer = new Consumer(name, stream, handle, Boolean(options.raw), cluster.settings.logger);
+        await consumer.run(stop, finish, () => reconnector.responded());
+      } catch (error) {
+        failure = asFailure(error);
+      }
+      if (!(stop.aborted as boolean)) await reconnector.recover(failure);
     }
-    if (!(stop.aborted as boolean)) await reconnector.recover(failure);
-  }
+  };
 }
 
 /** A consumer's connection to one node. */
@@ -95,8 +109,8 @@ class Consumer {
   ) {}
 
   /** Handles deliveries until the stream ends, and then waits for the callbacks in progress. */
-  async run(stop: AbortSignal, responded: () => void): Promise<void> {
-    const detach = onAbort(stop, () => void this.#leave());
+  async run(stop: AbortSignal, finish: boolean, responded: () => void): Promise<void> {
+    const detach = onAbort(stop, () => void this.#leave(finish));
     try {
       for (let frame; (frame = await this.stream.receive()); ) {
         responded();
@@ -113,11 +127,15 @@ class Consumer {
 
   async #interrupt(): Promise<void> {
     for (const { abort } of this.#running.values()) abort.abort();
+    await this.#finish();
+  }
+
+  async #finish(): Promise<void> {
     await Promise.all([...this.#running.values()].map(({ done }) => done));
   }
 
-  async #leave(): Promise<void> {
-    await this.#interrupt();
+  async #leave(finish: boolean): Promise<void> {
+    await (finish ? this.#finish() : this.#interrupt());
     this.#flush();
     this.stream.end();
     setTimeout(() => this.stream.cancel(), FINAL_ACK_TIMEOUT_MS).unref();

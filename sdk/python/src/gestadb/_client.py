@@ -17,7 +17,7 @@ from gestadb._findings import Rules
 from gestadb._handler import AnyEntity, Service
 from gestadb._implicit import ImplicitFields
 from gestadb._lookups import QueryCall
-from gestadb._pb import cursors_pb2, entities_pb2, log_pb2, queries_pb2
+from gestadb._pb import consumers_pb2, cursors_pb2, entities_pb2, log_pb2, queries_pb2
 from gestadb._query import TABLES_METHOD, Query, QueryResult, Table, parse_tables
 from gestadb._read import Read
 from gestadb._resources import STARTUP_TIMEOUT, Apply
@@ -257,6 +257,11 @@ class BaseClient(ABC, Generic[R]):
     def _tables(self, timeout: float | None) -> Call[list[Table]]:
         data = queries_pb2.ListTablesRequest(tables=self._build_tables).SerializeToString()
         return Call(self._cluster, self._limit(timeout), "read", TABLES_METHOD, data, parse_tables)
+
+    def _check_consumer_group(self, name: str) -> Call[None]:
+        """Return a call that checks the subscription and the permission to consume it, by settling no events."""
+        data = consumers_pb2.SettleRequest(name=utf8("name", name)).SerializeToString()
+        return Call(self._cluster, self._limit(None), "read", "/gesta.v1.Subscriptions/Settle", data, lambda _: None)
 
     def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
         data = cursors_pb2.GetCursorRequest(name=utf8("name", name)).SerializeToString()

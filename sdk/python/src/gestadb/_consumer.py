@@ -8,6 +8,7 @@ from collections.abc import Callable
 from gestadb._errors import Park, RetryAfter, describe, truncate, utf8
 from gestadb._pb import consumers_pb2
 from gestadb._results import Delivery
+from gestadb._retry import MAX_OUTAGE_BACKOFF, OUTAGE_RESET_INTERVAL, backoff
 
 log = logging.getLogger("gestadb")
 
@@ -62,6 +63,26 @@ class Consumer:
                 self._deadline = time.monotonic() + FINAL_ACK_TIMEOUT
                 self._send(None)
             return self._deadline is not None and time.monotonic() >= self._deadline
+
+
+class Restarts:
+    """The retry policy of `consume`, for the errors that end `subscribe`."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._message = ""
+        self._failures = 0
+        self._failed_at = 0.0
+
+    def failed(self, error: BaseException) -> float:
+        """Log an error unless it repeats the previous one, and return the time until the next attempt."""
+        message, now = describe(error), time.monotonic()
+        if message != self._message or now - self._failed_at > OUTAGE_RESET_INTERVAL:
+            self._message, self._failures = message, 0
+            log.error("consumer %s failed; retrying: %s", self._name, message)
+        self._failures += 1
+        self._failed_at = now
+        return backoff(self._failures, MAX_OUTAGE_BACKOFF)
 
 
 def _verdict(error: BaseException | None) -> consumers_pb2.Verdict:

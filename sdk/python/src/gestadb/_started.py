@@ -2,16 +2,21 @@
 
 import atexit
 import contextlib
+import inspect
 import math
 import os
 import threading
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Unpack
 
 from gestadb._build import METHOD, PROGRESS_INTERVAL, Build, ClientOptions, Resources
-from gestadb._cluster import Cluster
-from gestadb._handler import AnyEntity
+from gestadb._client import check_concurrency
+from gestadb._cluster import Cluster, closed_error
+from gestadb._consumer import Restarts
+from gestadb._errors import invalid
+from gestadb._handler import DRAIN_TIMEOUT, AnyEntity
+from gestadb._results import Delivery
 from gestadb._retry import Reconnect
 from gestadb._sync import Client, _stop_condition
 from gestadb._threads import CLOSE_TIMEOUT, Threads, _sleep
@@ -59,22 +64,61 @@ class StartedClient(Client):
 
     _build: Build
 
+    def consume(self, name: str, callback: Callable[[Delivery], object], *, concurrency: int = 1) -> None:
+        """Run `subscribe` in a background thread until the client is closed.
+
+        It fails at once unless the subscription is a consumer group. Afterwards, it retries every error with backoff,
+        and logs each once.
+        """
+        check_concurrency(concurrency)
+        if not callable(callback) or inspect.iscoroutinefunction(callback):
+            raise invalid("callback", "consume needs a synchronous function; for an async one, use start_async")
+        self._call(self._check_consumer_group(name))
+        if self._closing.is_set():
+            raise closed_error()
+
+        def run() -> None:
+            restarts = Restarts(name)
+            while not self._closing.is_set():
+                try:
+                    self.subscribe(name, callback, concurrency=concurrency, stop=self._closing)
+                    return
+                except BaseException as e:  # SystemExit would end only this thread, and silently
+                    self._closing.wait(restarts.failed(e))
+
+        thread = threading.Thread(target=run, name="gestadb-consumer", daemon=True)
+        thread.start()
+        self._consumers.append(thread)
+
     def wait(self, stop: threading.Event | None = None) -> None:
         """Block until the client is closed or `stop` is set. Without `stop`, SIGINT and SIGTERM also end the wait."""
         with _stop_condition(stop) as stopping:
             _sleep(math.inf, lambda: stopping() or self._transports.closed)
 
     def close(self) -> None:
-        """Finish the commands that this process is deciding, and close the connections."""
+        """Finish the consumers' events, then the commands that this process is deciding, and close the connections."""
         _open_clients.discard(self)
         try:
-            self._handler.close()
+            self._drain()
         finally:
             super().close()
             self._release_tables()
 
+    def _drain(self) -> None:
+        """Stop the consumers before the handler, because they may still send commands to it."""
+        self._closing.set()
+        deadline = time.monotonic() + DRAIN_TIMEOUT
+        try:
+            for thread in self._consumers:
+                if thread is not threading.current_thread():
+                    thread.join(deadline - time.monotonic())
+        finally:
+            self._handler.close()
+
     def _start(self) -> None:
         build = self._build
+        self._closing = threading.Event()
+        self._consumers: list[threading.Thread] = []
         self._handler = contextlib.ExitStack()
         self._serving_pid = os.getpid()
         self._calls: dict[int, _BuildCall] = {}  # by process ID
@@ -157,10 +201,10 @@ class _BuildCall:
 
 @atexit.register  # at import, so that it runs after the hooks of the application, which may send commands
 def _drain_at_exit() -> None:
-    """Detach the handlers of unclosed clients, which would receive commands after their threads have stopped."""
+    """Drain the unclosed clients, which would receive events and commands after their threads have stopped."""
     for client in _open_clients.copy():
         if client._serving_pid == os.getpid():
-            client._handler.close()
+            client._drain()
 
 
 def _before_fork() -> None:

@@ -3,14 +3,17 @@
 import asyncio
 import contextlib
 import math
-from collections.abc import Generator, Iterable
+from collections.abc import Callable, Generator, Iterable
 from typing import Any, Self, Unpack
 
 from gestadb._async import AsyncClient, _sleep
 from gestadb._build import METHOD, PROGRESS_INTERVAL, Build, ClientOptions, Resources
+from gestadb._client import check_concurrency
 from gestadb._cluster import Cluster, closed_error
-from gestadb._errors import GestaError
-from gestadb._handler import AnyEntity
+from gestadb._consumer import Restarts
+from gestadb._errors import GestaError, invalid
+from gestadb._handler import DRAIN_TIMEOUT, AnyEntity
+from gestadb._results import Delivery
 from gestadb._retry import Reconnect
 from gestadb._tasks import Tasks, _stream, running_transport
 
@@ -33,6 +36,8 @@ def start_async(
     """
     client = AsyncStartedClient(strict=True, **options)
     client._build = Build(client, service, kinds, resources, serve, build, process, cache_size, start_timeout)
+    client._closing = asyncio.Event()
+    client._consumers = []
     return client
 
 
@@ -43,6 +48,8 @@ class AsyncStartedClient(AsyncClient):
     """
 
     _build: Build
+    _closing: asyncio.Event  # only polled, so that any loop can set it
+    _consumers: list[asyncio.Task[None]]
     _starter: Tasks | None = None  # the transport in which the handler runs
     _started = False
 
@@ -66,18 +73,50 @@ class AsyncStartedClient(AsyncClient):
         self._started = True
         return self
 
+    async def consume(self, name: str, callback: Callable[[Delivery], object], *, concurrency: int = 1) -> None:
+        """Run `subscribe` in a background task until the client is closed.
+
+        It fails at once unless the subscription is a consumer group. Afterwards, it retries every error with backoff,
+        and logs each once.
+        """
+        check_concurrency(concurrency)
+        if not callable(callback):
+            raise invalid("callback", f"consume needs a function, got {type(callback).__name__}")
+        cluster = self._cluster
+        await self._call(self._check_consumer_group(name))
+        if self._closing.is_set():
+            raise closed_error()
+
+        async def run() -> None:
+            restarts = Restarts(name)
+            while not self._closing.is_set():
+                try:
+                    await self.subscribe(name, callback, concurrency=concurrency, stop=self._closing)
+                    return
+                except Exception as e:
+                    await _sleep(cluster, restarts.failed(e), self._closing.is_set)
+
+        self._consumers.append(asyncio.create_task(run(), name="gestadb-consumer"))
+
     async def wait(self, stop: asyncio.Event | None = None) -> None:
         """Wait until the client is closed, `stop` is set or the task is canceled."""
         self._check_started()
         await _sleep(self._cluster, math.inf, lambda: self._transports.closed or (stop is not None and stop.is_set()))
 
     async def close(self) -> None:
-        """Close the connections. In the loop that started the client, first finish the commands that it is deciding."""
+        """Finish the events of this loop's consumers, then the commands that it is deciding, and disconnect."""
         try:
+            await self._drain_consumers()  # first, because they may still send commands to the handler
             if self._starter and self._starter.loop is asyncio.get_running_loop():
                 await self._handler.aclose()
         finally:
             await super().close()
+
+    async def _drain_consumers(self) -> None:
+        self._closing.set()
+        tasks = [task for task in self._consumers if task.get_loop() is asyncio.get_running_loop()]
+        if tasks:
+            await asyncio.wait(tasks, timeout=DRAIN_TIMEOUT)
 
     async def _start(self, tasks: Tasks) -> None:
         build = self._build

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/consumers.proto.
  */
 export const file_gesta_v1_consumers: GenFile = /*@__PURE__*/
-  fileDesc("ChhnZXN0YS92MS9jb25zdW1lcnMucHJvdG8SCGdlc3RhLnYxIqwBCghEZWxpdmVyeRIPCgdhdHRlbXB0GAEgASgJEiYKBWV2ZW50GAIgASgLMhcuZ2VzdGEudjEuUmVjb3JkZWRFdmVudBIQCghmYWlsdXJlcxgDIAEoDRIPCgdyZXN0YXJ0GAQgASgDEhAKCHJlcGVhdGVkGAUgASgIEgwKBGxhdGUYBiABKAgSJAoFc3RhdGUYByABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZSJxCgdWZXJkaWN0Eg8KB2F0dGVtcHQYASABKAkSDQoFcmV0cnkYAiABKAgSKAoFYWZ0ZXIYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEcGFyaxgEIAEoCBIOCgZyZWFzb24YBSABKAkiXQoOQ29uc3VtZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCgNtYXgYAiABKA1IAIgBARIjCgh2ZXJkaWN0cxgDIAMoCzIRLmdlc3RhLnYxLlZlcmRpY3RCBgoEX21heCJHCg9Db25zdW1lUmVzcG9uc2USJgoKZGVsaXZlcmllcxgBIAMoCzISLmdlc3RhLnYxLkRlbGl2ZXJ5EgwKBGxhdGUYAiADKAlCWAoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDkNvbnN1bWVyc1Byb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
+  fileDesc("ChhnZXN0YS92MS9jb25zdW1lcnMucHJvdG8SCGdlc3RhLnYxIqwBCghEZWxpdmVyeRIPCgdhdHRlbXB0GAEgASgJEiYKBWV2ZW50GAIgASgLMhcuZ2VzdGEudjEuUmVjb3JkZWRFdmVudBIQCghmYWlsdXJlcxgDIAEoDRIPCgdyZXN0YXJ0GAQgASgDEhAKCHJlcGVhdGVkGAUgASgIEgwKBGxhdGUYBiABKAgSJAoFc3RhdGUYByABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZSJxCgdWZXJkaWN0Eg8KB2F0dGVtcHQYASABKAkSDQoFcmV0cnkYAiABKAgSKAoFYWZ0ZXIYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEcGFyaxgEIAEoCBIOCgZyZWFzb24YBSABKAkiXQoOQ29uc3VtZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCgNtYXgYAiABKA1IAIgBARIjCgh2ZXJkaWN0cxgDIAMoCzIRLmdlc3RhLnYxLlZlcmRpY3RCBgoEX21heCJHCg9Db25zdW1lUmVzcG9uc2USJgoKZGVsaXZlcmllcxgBIAMoCzISLmdlc3RhLnYxLkRlbGl2ZXJ5EgwKBGxhdGUYAiADKAkiQgoNU2V0dGxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEiMKCHZlcmRpY3RzGAIgAygLMhEuZ2VzdGEudjEuVmVyZGljdCIeCg5TZXR0bGVSZXNwb25zZRIMCgRsYXRlGAEgAygJQlgKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQg5Db25zdW1lcnNQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
 
 /**
  * Delivery is an event leased to a consumer until the consumer settles it, disconnects or times out.
@@ -192,4 +192,49 @@ export type ConsumeResponse = Message<"gesta.v1.ConsumeResponse"> & {
  */
 export const ConsumeResponseSchema: GenMessage<ConsumeResponse> = /*@__PURE__*/
   messageDesc(file_gesta_v1_consumers, 3);
+
+/**
+ * @generated from message gesta.v1.SettleRequest
+ */
+export type SettleRequest = Message<"gesta.v1.SettleRequest"> & {
+  /**
+   * The name of the subscription.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The results of delivery attempts.
+   *
+   * @generated from field: repeated gesta.v1.Verdict verdicts = 2;
+   */
+  verdicts: Verdict[];
+};
+
+/**
+ * Describes the message gesta.v1.SettleRequest.
+ * Use `create(SettleRequestSchema)` to create a new message.
+ */
+export const SettleRequestSchema: GenMessage<SettleRequest> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_consumers, 4);
+
+/**
+ * @generated from message gesta.v1.SettleResponse
+ */
+export type SettleResponse = Message<"gesta.v1.SettleResponse"> & {
+  /**
+   * Attempts that had already expired. Their verdicts were ignored, and their events are redelivered.
+   *
+   * @generated from field: repeated string late = 1;
+   */
+  late: string[];
+};
+
+/**
+ * Describes the message gesta.v1.SettleResponse.
+ * Use `create(SettleResponseSchema)` to create a new message.
+ */
+export const SettleResponseSchema: GenMessage<SettleResponse> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_consumers, 5);
 

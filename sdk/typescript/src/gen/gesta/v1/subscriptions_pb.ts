@@ -4,7 +4,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ConsumeRequestSchema, ConsumeResponseSchema } from "./consumers_pb.js";
+import type { ConsumeRequestSchema, ConsumeResponseSchema, SettleRequestSchema, SettleResponseSchema } from "./consumers_pb.js";
 import { file_gesta_v1_consumers } from "./consumers_pb.js";
 import type { StreamRef } from "./log_pb.js";
 import { file_gesta_v1_log } from "./log_pb.js";
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/subscriptions.proto.
  */
 export const file_gesta_v1_subscriptions: GenFile = /*@__PURE__*/
-  fileDesc("ChxnZXN0YS92MS9zdWJzY3JpcHRpb25zLnByb3RvEghnZXN0YS52MSJiChpXYWl0Rm9yU3Vic2NyaXB0aW9uUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHBvc2l0aW9uGAIgASgJEiQKB3N0cmVhbXMYAyADKAsyEy5nZXN0YS52MS5TdHJlYW1SZWYiHQobV2FpdEZvclN1YnNjcmlwdGlvblJlc3BvbnNlMrcBCg1TdWJzY3JpcHRpb25zEmIKE1dhaXRGb3JTdWJzY3JpcHRpb24SJC5nZXN0YS52MS5XYWl0Rm9yU3Vic2NyaXB0aW9uUmVxdWVzdBolLmdlc3RhLnYxLldhaXRGb3JTdWJzY3JpcHRpb25SZXNwb25zZRJCCgdDb25zdW1lEhguZ2VzdGEudjEuQ29uc3VtZVJlcXVlc3QaGS5nZXN0YS52MS5Db25zdW1lUmVzcG9uc2UoATABQlwKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQhJTdWJzY3JpcHRpb25zUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_consumers, file_gesta_v1_log]);
+  fileDesc("ChxnZXN0YS92MS9zdWJzY3JpcHRpb25zLnByb3RvEghnZXN0YS52MSJiChpXYWl0Rm9yU3Vic2NyaXB0aW9uUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCHBvc2l0aW9uGAIgASgJEiQKB3N0cmVhbXMYAyADKAsyEy5nZXN0YS52MS5TdHJlYW1SZWYiHQobV2FpdEZvclN1YnNjcmlwdGlvblJlc3BvbnNlMvQBCg1TdWJzY3JpcHRpb25zEmIKE1dhaXRGb3JTdWJzY3JpcHRpb24SJC5nZXN0YS52MS5XYWl0Rm9yU3Vic2NyaXB0aW9uUmVxdWVzdBolLmdlc3RhLnYxLldhaXRGb3JTdWJzY3JpcHRpb25SZXNwb25zZRJCCgdDb25zdW1lEhguZ2VzdGEudjEuQ29uc3VtZVJlcXVlc3QaGS5nZXN0YS52MS5Db25zdW1lUmVzcG9uc2UoATABEjsKBlNldHRsZRIXLmdlc3RhLnYxLlNldHRsZVJlcXVlc3QaGC5nZXN0YS52MS5TZXR0bGVSZXNwb25zZUJcChRpby5naXRodWIuZ2VzdGFkYi52MUISU3Vic2NyaXB0aW9uc1Byb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_gesta_v1_consumers, file_gesta_v1_log]);
 
 /**
  * @generated from message gesta.v1.WaitForSubscriptionRequest
@@ -92,6 +92,16 @@ export const Subscriptions: GenService<{
     methodKind: "bidi_streaming";
     input: typeof ConsumeRequestSchema;
     output: typeof ConsumeResponseSchema;
+  },
+  /**
+   * Settle acknowledges, retries or parks delivered events.
+   *
+   * @generated from rpc gesta.v1.Subscriptions.Settle
+   */
+  settle: {
+    methodKind: "unary";
+    input: typeof SettleRequestSchema;
+    output: typeof SettleResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_gesta_v1_subscriptions, 0);

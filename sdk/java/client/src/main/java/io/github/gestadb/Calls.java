@@ -27,6 +27,8 @@ import io.github.gestadb.v1.ListTablesRequest;
 import io.github.gestadb.v1.ListTablesResponse;
 import io.github.gestadb.v1.SetCursorRequest;
 import io.github.gestadb.v1.SetCursorResponse;
+import io.github.gestadb.v1.SettleRequest;
+import io.github.gestadb.v1.SettleResponse;
 import io.github.gestadb.v1.StatusRequest;
 import io.github.gestadb.v1.StreamOutcome;
 import io.github.gestadb.v1.WaitForSubscriptionRequest;
@@ -162,6 +164,13 @@ final class Calls {
                     boolean refused = error.code() == ErrorCode.UNSUPPORTED || error.code() == ErrorCode.TOO_LARGE;
                     return refused && !sent.equals(forAllStreams) ? forAllStreams : null;
                 });
+    }
+
+    /** Checks a subscription and the permission to consume it, by settling no events. */
+    static Call<String> checkConsumerGroup(String name) {
+        var method = Method.of("Subscriptions/Settle", SettleResponse.getDefaultInstance());
+        var request = SettleRequest.newBuilder().setName(name);
+        return Call.of(Effect.READ, method, request.build(), response -> name);
     }
 
     static Call<Erasure> erase(String topic, String key, EraseOptions options) {

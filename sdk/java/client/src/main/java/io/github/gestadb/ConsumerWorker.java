@@ -31,9 +31,15 @@ final class ConsumerWorker extends Worker {
     private final ConsumeRequest join;
     private final Delivery.Handler handler;
     private final List<Supervisor> supervisors;
+    private final boolean retriesEveryError;
 
     ConsumerWorker(
-            Cluster cluster, String name, int concurrency, Delivery.Handler handler, List<Supervisor> supervisors) {
+            Cluster cluster,
+            String name,
+            int concurrency,
+            Delivery.Handler handler,
+            List<Supervisor> supervisors,
+            boolean retriesEveryError) {
         super(cluster, "consumer " + name);
         if (concurrency < 1 || concurrency > MAX_CONCURRENCY) {
             throw Wire.invalid("concurrency", "concurrency must be 1 to " + MAX_CONCURRENCY + ", got " + concurrency);
@@ -42,6 +48,7 @@ final class ConsumerWorker extends Worker {
                 ConsumeRequest.newBuilder().setName(name).setMax(concurrency).build();
         this.handler = requireNonNull(handler);
         this.supervisors = List.copyOf(supervisors);
+        this.retriesEveryError = retriesEveryError;
     }
 
     @Override
@@ -50,6 +57,17 @@ final class ConsumerWorker extends Worker {
             reconnector.pause(RELEASE_POLL_INTERVAL);
             return;
         }
+        try {
+            connectOnce();
+        } catch (GestaException e) {
+            if (!retriesEveryError) {
+                throw e;
+            }
+            reconnector.retryDespite(e);
+        }
+    }
+
+    private void connectOnce() throws InterruptedException {
         Exchange<ConsumeResponse> exchange = reconnector.open(CONSUME, join, "");
         try (exchange) {
             consume(exchange);
@@ -72,7 +90,8 @@ final class ConsumerWorker extends Worker {
                     reconnector.responded();
                     waiting.removeIf(task -> frame.getLateList().contains(((Lease) task).delivery.proto.getAttempt()));
                     frame.getDeliveriesList()
-                            .forEach(event -> threads.execute(new Lease(exchange, new Delivery(join.getName(), event))));
+                            .forEach(
+                                    event -> threads.execute(new Lease(exchange, new Delivery(join.getName(), event))));
                 }
             }
         } finally { // The next connection must not deliver an event that is still being processed.

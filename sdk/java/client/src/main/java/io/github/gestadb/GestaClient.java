@@ -302,8 +302,26 @@ public final class GestaClient implements AutoCloseable {
      * within each stream. A permanent error is logged, and completes {@link Worker#termination()}.
      */
     public Worker subscribe(String name, int concurrency, Delivery.Handler handler) {
-        var consumer = new ConsumerWorker(cluster, name, concurrency, handler, supervisors);
+        var consumer = new ConsumerWorker(cluster, name, concurrency, handler, supervisors, false);
         supervisors.forEach(Supervisor::prepare);
+        return join(consumer);
+    }
+
+    /**
+     * Is like {@link #subscribe}, but never gives up. It throws at once unless the subscription is a consumer group.
+     * Afterwards, it retries every error with backoff, and logs each once.
+     */
+    public Worker consume(String name, int concurrency, Delivery.Handler handler) {
+        var consumer = new ConsumerWorker(cluster, name, concurrency, handler, supervisors, true);
+        supervisors.forEach(Supervisor::prepare);
+        // Spring delays the resources if they need a topic that a later bean creates. The subscription is then missing.
+        if (supervisors.stream().allMatch(Supervisor::isReleased)) {
+            await(Calls.checkConsumerGroup(name));
+        }
+        return join(consumer);
+    }
+
+    private Worker join(ConsumerWorker consumer) {
         launch(consumer);
         supervisors.forEach(supervisor -> supervisor.track(consumer));
         return consumer;

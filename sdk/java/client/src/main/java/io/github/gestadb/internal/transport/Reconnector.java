@@ -31,6 +31,9 @@ public final class Reconnector {
     private final CountDownLatch stopped = new CountDownLatch(1);
     private boolean established;
     private volatile @Nullable GestaException outage;
+    private String refusal = "";
+    private int refusals;
+    private long refusedAt;
 
     public Reconnector(Cluster cluster, String name, boolean endless) {
         this.cluster = cluster;
@@ -85,6 +88,22 @@ public final class Reconnector {
         }
         outage = error;
         return backOff(exchange);
+    }
+
+    /** Waits before a call is repeated after an error that normally ends it. Logs the error unless it is a repeat. */
+    public void retryDespite(GestaException error) throws InterruptedException {
+        if (cluster.isClosed()) {
+            throw error;
+        }
+        String message = error.code() + ": " + error.getMessage();
+        if (!message.equals(refusal) || System.nanoTime() - refusedAt > ESTABLISHED_AFTER) {
+            LOG.error("{} failed; retrying: {}", name, message);
+            refusal = message;
+            refusals = 0;
+        }
+        refusals++;
+        refusedAt = System.nanoTime();
+        pause(Retries.backoff(refusals, MAX_DELAY));
     }
 
     /** Reports whether an established call waits for a new token, or for a proxy to work again. */

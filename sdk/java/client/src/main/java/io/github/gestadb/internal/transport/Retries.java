@@ -23,7 +23,7 @@ public final class Retries {
     }
 
     /** Returns a random delay that doubles with each round, starting at round 1. */
-    private static long backoff(int round, long max) {
+    static long backoff(int round, long max) {
         long limit = Math.min(MIN_BACKOFF << Math.min(round - 1, 16), max);
         return ThreadLocalRandom.current().nextLong(limit / 2, limit);
     }
