@@ -212,12 +212,9 @@ func (t *consumeTest) recreateSubscriptions() {
 	t.awaitDeliveries()
 }
 
-// resetCluster replaces the cluster with an empty one at the same addresses.
+// resetCluster checks that the consumers continue on an empty cluster, where their builds recreate the subscriptions.
 func (t *consumeTest) resetCluster() {
 	t.c.reset(t.T)
-	for _, p := range t.consumers {
-		t.apply(consumerResources(p.name))
-	}
 	must(t.T, t.write("reset", "Placed", 0))
 	t.awaitDeliveries()
 }

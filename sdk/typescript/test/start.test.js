@@ -1,6 +1,7 @@
 // Builds start side by side on a real node. The tests need gesta in PATH.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 
@@ -16,7 +17,7 @@ import { Kysely } from "kysely";
 import { z } from "zod";
 
 import { saved, shop } from "./shop.js";
-import { memoryLogger, run, timeoutMs } from "./support.js";
+import { eventually, memoryLogger, run, timeoutMs } from "./support.js";
 
 const at = new Date("2030-01-02T03:04:05Z");
 const save = (db, key, name = key) => db.execute("item", key, { type: "Save", data: { name, at } });
@@ -212,4 +213,30 @@ test("a consumer can send commands to its own process while the client closes", 
     for (; sent < 50; sent++) await write(`k${sent}`);
   });
   assert.equal(sent, 50);
+});
+
+test("consume checks its arguments at once, and its deliveries keep their enumerable members", async (t) => {
+  const { launch, gesta } = await fixture(t);
+  const resources = "{kind: topic, name: orders}\n---\n{kind: subscription, name: mails, topic: orders, from: start}";
+  const db = await launch({ service: "mails", kinds: [], resources });
+  const ignore = () => undefined;
+  await assert.rejects(db.consume("mails", undefined), { code: "invalid" });
+  await assert.rejects(db.consume("mails", ignore, { concurrency: 0 }), { code: "invalid" });
+  await assert.rejects(db.consume("mails", ignore, { signal: AbortSignal.abort() }), { code: "invalid" });
+
+  const deliveries = [];
+  await db.consume("mails", (delivery) => deliveries.push(delivery));
+  await db.append("orders", "café", [{ type: "Placed", id: "place/0", source: "/shop" }]);
+  await eventually(() => deliveries.length > 0);
+  await gesta("subscriptions", "restart", "mails", "--yes");
+  await eventually(() => deliveries.at(-1).restart > 0);
+
+  const { state, failures, restart, repeated, late, ...event } = deliveries.at(-1);
+  assert.deepEqual([state, failures, typeof repeated, late], [undefined, 0, "boolean", false]);
+  await db.append("copies", "a", [event]);
+  const text = `5:mails6:orders5:café5:/shop7:place/01:113:${restart}`;
+  assert.equal(deliveries.at(-1).idempotencyKey, createHash("sha256").update(text).digest("hex"));
+
+  await db.close();
+  await assert.rejects(db.consume("mails", ignore), { code: "unavailable" });
 });

@@ -6,7 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.github.gestadb.Delivery;
 import io.github.gestadb.Entity;
+import io.github.gestadb.ErrorCode;
 import io.github.gestadb.GestaClient;
 import io.github.gestadb.GestaException;
 import io.github.gestadb.Verdict;
@@ -34,6 +36,7 @@ import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
@@ -94,11 +97,27 @@ class ConsumerBeanTest {
 
     @Test
     void waitsForResourcesThatNeedALaterBean() throws Exception {
-        String resources = BOTH + "\n---\n{kind: unique, name: later, topic: later, value: state.email}";
-        app.registerBean(Worker.class, () -> subscribe(client()));
+        startBeforeTheResources(() -> subscribe(client()));
+    }
+
+    @Test
+    void consumeAlsoWaitsForALaterBean() throws Exception {
+        startBeforeTheResources(() -> client().consume(name, 1, this::receive));
+    }
+
+    @Test
+    void consumeFailsTheStartupWithoutItsSubscription() {
+        app.registerBean(Worker.class, () -> client().consume(name, 1, this::receive));
+        var failure = assertThrows(BeanCreationException.class, () -> start(TOPIC));
+        assertEquals(ErrorCode.NOT_FOUND, ((GestaException) failure.getMostSpecificCause()).code());
+    }
+
+    private void startBeforeTheResources(Supplier<Worker> consumer) throws Exception {
+        String resources = BOTH + "\n---\n{kind: unique, name: NAME-later, topic: NAME-later, value: state.email}";
+        app.registerBean(Worker.class, consumer);
         initializer(gesta -> {
             assertThrows(GestaException.class, () -> gesta.plan(named(resources)));
-            gesta.apply("{kind: topic, name: later, writers: handler}");
+            gesta.apply(named("{kind: topic, name: NAME-later, writers: handler}"));
         });
         start(resources);
         awaitDelivery(app.getBean(Worker.class));
@@ -253,10 +272,12 @@ class ConsumerBeanTest {
     }
 
     private Worker subscribe(GestaClient gesta) {
-        return gesta.subscribe(name, 1, event -> {
-            received.complete(event.key());
-            return Verdict.ack();
-        });
+        return gesta.subscribe(name, 1, this::receive);
+    }
+
+    private Verdict receive(Delivery event) {
+        received.complete(event.key());
+        return Verdict.ack();
     }
 
     private void awaitDelivery(Worker consumer) {
