@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -93,5 +94,8 @@ func (a *application) checkRoutes() {
 	if err := json.Unmarshal([]byte(body), &got); err != nil || !reflect.DeepEqual(got, want) {
 		a.t.Errorf("the tickets are %s; want %v", body, want)
 	}
-	a.awaitOutput("ticket/t-1/1") // the consumer's idempotency key
+	a.await("a receipt in the output", func() bool { return receipt.MatchString(a.output()) })
 }
+
+// receipt matches what the consumer logs: the idempotency key, and then the seat.
+var receipt = regexp.MustCompile(`receipt (key=)?[0-9a-f]{64}:? seat[ =]A1`)

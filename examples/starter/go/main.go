@@ -29,7 +29,7 @@ func main() {
 	}
 }
 
-// run serves until the process is interrupted, or the HTTP server or the consumer fails.
+// run serves until the process is interrupted, or the HTTP server fails.
 func run(listen string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -39,10 +39,12 @@ func run(listen string) error {
 		return err
 	}
 	defer db.Close()
+	if err := db.Consume(ctx, "receipts", sendReceipt, client.SubscribeOptions{}); err != nil {
+		return err
+	}
 
 	server := &http.Server{Addr: listen, Handler: routes(db), ReadTimeout: 10 * time.Second}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return consumeReceipts(ctx, db) })
 	group.Go(func() error {
 		slog.Info("serving", "url", "http://"+listen)
 		if err := server.ListenAndServe(); err != http.ErrServerClosed {

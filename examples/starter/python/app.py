@@ -1,6 +1,5 @@
 """The HTTP API. Its process also runs the entity and the consumer."""
 
-import asyncio
 import logging
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -11,7 +10,7 @@ from fastapi import Depends, FastAPI, Header, Request
 from fastapi.responses import JSONResponse
 from gestadb import AsyncClient, GestaError, Rejected, start_async
 
-from receipts import consume_receipts
+from receipts import send_receipt
 from tickets import Sell, tickets
 
 RESOURCES = Path(__file__).with_name("resources.yaml")
@@ -20,11 +19,8 @@ RESOURCES = Path(__file__).with_name("resources.yaml")
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, AsyncClient]]:
     async with start_async("box-office", [tickets], RESOURCES) as db:
-        stop = asyncio.Event()
-        consumer = asyncio.create_task(consume_receipts(db, stop))
+        await db.consume("receipts", send_receipt)
         yield {"db": db}
-        stop.set()
-        await consumer
 
 
 async def database(request: Request) -> AsyncClient:

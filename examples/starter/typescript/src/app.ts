@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { start } from "gestadb";
-import { consumeReceipts } from "./receipts.js";
+import { sendReceipt } from "./receipts.js";
 import { routes } from "./routes.js";
 import { tickets } from "./tickets.js";
 
@@ -14,14 +14,12 @@ const resources = readFileSync(new URL("../resources.yaml", import.meta.url), "u
 /** Listens on a port, or on any free one for 0. The node's address defaults to GESTA_ADDR. */
 export async function startApp(port: number, address?: string) {
   const db = await start({ service: "box-office", kinds: [tickets], resources, address });
-  const stop = new AbortController();
-  const consumer = consumeReceipts(db, stop.signal);
+  await db.consume("receipts", sendReceipt);
   const http = createServer(routes(db)).listen(port, "127.0.0.1");
   await once(http, "listening");
 
   async function close(): Promise<void> {
-    stop.abort();
-    await Promise.all([consumer, once(http.close(), "close")]);
+    await once(http.close(), "close");
     await db.close();
   }
   return { url: `http://127.0.0.1:${(http.address() as AddressInfo).port}`, db, close };

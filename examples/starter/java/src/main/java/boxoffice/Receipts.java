@@ -14,18 +14,17 @@ import org.springframework.context.annotation.Configuration;
 class Receipts {
     private static final Logger LOG = LoggerFactory.getLogger(Receipts.class);
 
-    /** Reconnects by itself. If a permanent error stops it, that is logged, and /actuator/health reports DOWN. */
+    /** Runs in the background until the application stops. It logs and retries every error. */
     @Bean
     Worker receiptConsumer(GestaClient gesta) {
-        return gesta.subscribe("receipts", 1, this::sendReceipt);
+        return gesta.consume("receipts", 1, this::sendReceipt);
     }
 
     /** Reacts to a sale. If it throws an exception, the event is delivered again. */
     private Verdict sendReceipt(Delivery event) {
         Ticket.Sold sold = event.as(Ticket.Sold.class);
         // An event can arrive twice. Pass this key to your mail service, so that it sends only one receipt.
-        String idempotencyKey = event.topic() + "/" + event.key() + "/" + event.revision();
-        LOG.info("receipt {}: seat {} for {}", idempotencyKey, sold.seat(), sold.customer());
+        LOG.info("receipt {}: seat {} for {}", event.idempotencyKey(), sold.seat(), sold.customer());
         return Verdict.ack();
     }
 }
