@@ -1,6 +1,6 @@
 """Tests of the recipes. The last one needs gesta in PATH."""
 
-import threading
+import time
 import unittest
 from datetime import timedelta
 
@@ -41,11 +41,7 @@ class RecipesTest(unittest.TestCase):
         resources = f"{RESOURCES}\n---{recipes.MEMBER_RESOURCES}"
         db = self.enterContext(start("recipes", kinds, resources, addrs=node.addr, timeout=120))
         delivered: list[Delivery] = []
-        stop = threading.Event()
-        consumer = threading.Thread(target=lambda: db.subscribe("statements", delivered.append, stop=stop))
-        consumer.start()
-        self.addCleanup(consumer.join)
-        self.addCleanup(stop.set)
+        db.consume("statements", delivered.append)
 
         self.assertEqual(recipes.top_up(db, "ann", 50), [{"balance": 50}])
         self.assertTrue(delivered)
@@ -63,5 +59,5 @@ class RecipesTest(unittest.TestCase):
         self.assertEqual((preview.state, [topic.events for topic in preview.topics]), ("", [1, 2, 0]))
         recipes.forget(db, "ann")
         while db.owner_erasure("member", "ann").state == "requested":
-            stop.wait(0.05)
+            time.sleep(0.05)
         recipes.change_email(db, "bob", "A@example.com")

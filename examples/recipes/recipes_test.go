@@ -2,7 +2,6 @@ package recipes
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -60,19 +59,13 @@ const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, 
 func TestRecipesOnANode(t *testing.T) {
 	n := gestatest.Open(t, views.Enable)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	var consumer sync.WaitGroup
-	defer consumer.Wait()
 	defer cancel()
 	service := client.Service{Name: "recipes", Kinds: []client.Kind{Wallets, Orders, Members}}
 	db, err := n.Start(ctx, service, client.WithResources(resources), client.WithResources(MemberResources))
 	want(t, err, nil)
 	var delivered atomic.Bool
-	consumer.Go(func() {
-		handle := func(context.Context, *client.Delivery) error { delivered.Store(true); return nil }
-		if err := db.Subscribe(ctx, "statements", handle, client.SubscribeOptions{}); ctx.Err() == nil {
-			t.Errorf("the consumer stopped: %v", err)
-		}
-	})
+	handle := func(context.Context, *client.Delivery) error { delivered.Store(true); return nil }
+	want(t, db.Consume(ctx, "statements", handle, client.SubscribeOptions{}), nil)
 
 	result, err := TopUp(ctx, db, "ann", 50)
 	want(t, err, nil)

@@ -45,7 +45,7 @@ test("the recipes run on a node", async (t) => {
   t.after(() => starting.then((db) => db.close()).finally(node.stop));
   const db = await starting;
   let delivered = false;
-  void db.subscribe("statements", () => void (delivered = true));
+  await db.consume("statements", () => void (delivered = true));
 
   assert.deepEqual((await topUp(db, "ann", 50)).rows, [{ balance: 50 }]);
   assert.ok(delivered);

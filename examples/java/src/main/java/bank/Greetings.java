@@ -15,7 +15,7 @@ class Greetings {
 
     @Bean
     Worker greeter(GestaClient gesta) {
-        return gesta.subscribe("greetings", 4, event -> {
+        return gesta.consume("greetings", 4, event -> {
             LOG.info("Welcome, {}", event.key());
             return Verdict.ack();
         });

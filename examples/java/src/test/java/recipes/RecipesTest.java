@@ -64,7 +64,7 @@ class RecipesTest {
     private static void runRecipes(GestaClient gesta) {
         var recipes = new Recipes(gesta);
         var latest = new AtomicLong();
-        gesta.subscribe("statements", 1, event -> {
+        gesta.consume("statements", 1, event -> {
             latest.set(event.revision());
             return Verdict.ack();
         });
