@@ -413,6 +413,18 @@ def test_comments_and_guards_are_not_repairs(fold, maxlen):
     assert counter(state=cls, fold=fold).decode_state(stored(b'{"x":[1]}')).x.maxlen == maxlen
 
 
+@pytest.mark.parametrize(("stored_type", "initial", "reads"), [(list[int], list, 0), (deque[int], Recent, 1)])
+def test_source_is_read_only_for_a_conversion(monkeypatch, stored_type, initial, reads):
+    built = []
+    repairs = _entity.Repairs
+    monkeypatch.setattr(_entity, "Repairs", lambda *args: built.append(args) or repairs(*args))
+    cls = record("dataclass", stored_type, default_factory=initial)
+    kind = counter(state=cls)
+    for _ in range(2):
+        kind._encode_state(cls())
+    assert len(built) == reads
+
+
 def test_setting_that_cannot_be_compared_does_not_fail_a_snapshot():
     class Factory:
         __hash__ = None

@@ -35,8 +35,11 @@ def has_templates(schema: Schema, initial: object) -> bool:
     return any(issubclass(cls, tuple(_DECODED)) for cls in classes - plain)
 
 
-def restore_classes(state: T, initial: Callable[[], T], repairs: Repairs) -> tuple[T, list[Finding]]:
-    """Convert the collections of a decoded state in place. Return the state, and the conversions that have failed."""
+def restore_classes(state: T, initial: Callable[[], T], repairs: Callable[[], Repairs]) -> tuple[T, list[Finding]]:
+    """Convert the collections of a decoded state in place. Return the state, and the conversions that have failed.
+
+    `repairs` reads the application's source, so it is called only for a collection that needs a conversion.
+    """
     if has_only_scalars(state):
         return state, []
     restorer = _Restorer(repairs)
@@ -46,7 +49,7 @@ def restore_classes(state: T, initial: Callable[[], T], repairs: Repairs) -> tup
 class _Restorer:
     """One pass over a state."""
 
-    def __init__(self, repairs: Repairs) -> None:
+    def __init__(self, repairs: Callable[[], Repairs]) -> None:
         self._repairs = repairs
         self.failures: list[Finding] = []
         self._records: set[int] = set()  # validators may have created cycles
@@ -61,7 +64,7 @@ class _Restorer:
         elif isinstance(value, SEQUENCES) and not SCALARS.issuperset(map(type, value)):
             value = self._visit_items(value, template, path)
         with contextlib.suppress(Exception):  # from the application's class
-            if not _needs_conversion(value, template) or self._repairs.detects(value, template):
+            if not _needs_conversion(value, template) or self._repairs().detects(value, template):
                 return value
             converted = _convert(value, template)
             if converted == value:  # a bounded collection must not drop items

@@ -216,7 +216,7 @@ class Entity(Generic[S, C, E]):
             state = self._old_states[snapshot.version](snapshot)
         else:
             raise invalid("state", f"state version {snapshot.version} of {self.kind} is not in old_states")
-        state, failures = restore_classes(state, self.initial, self._repairs)
+        state, failures = restore_classes(state, self.initial, lambda: self._repairs)
         if failures:
             DEFAULT.report(failures, type(state), f"the state of {self.kind}")
         return state
@@ -350,7 +350,7 @@ class Entity(Generic[S, C, E]):
         if not lost and not encoded.unreadable:
             equal = same(state, encoded.read)
             if check_classes or not equal:
-                loaded, _ = restore_classes(encoded.read, self.initial, self._repairs)
+                loaded, _ = restore_classes(encoded.read, self.initial, lambda: self._repairs)
                 encoded = encoded._replace(read=loaded)
                 equal = equal or same(state, loaded)
         if not lost and not equal:
