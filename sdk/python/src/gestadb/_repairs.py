@@ -3,6 +3,11 @@
 Such a test must still succeed, because the right setting may differ from the initial one. Snapshots do not record it,
 so the only evidence is the application's source. A false match leaves a collection as pydantic decodes it, with a
 warning.
+
+For example, two programs start with `deque(maxlen=2)`, and store `{"limit": 4, "x": [1]}`. One relies on the restored
+bound. The other was written for release 0.5, which restored none, and runs `if x.maxlen is None: x = deque(x, limit)`.
+After appending 2, 3 and 4, they must have [3, 4] and [1, 2, 3, 4]. Always restoring the bound breaks the second, and
+never restoring it breaks the first. A marker cannot help existing snapshots, and compaction may prevent a replay.
 """
 
 import contextlib

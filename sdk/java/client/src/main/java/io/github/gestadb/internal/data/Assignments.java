@@ -11,8 +11,16 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Recognizes the constructors and setters that only assign their arguments. Any other may refuse a value, and reflection
- * does not even show whether a record has a compact constructor. The opcodes are in chapter 7 of the JVM specification.
+ * Recognizes the constructors and setters that only assign their arguments. Any other may refuse a stored value, so a
+ * rehearsal reports its type as {@code unchecked}. Reflection cannot distinguish these two records:
+ *
+ * <pre>{@code
+ * record Paid(long cents) {}
+ * record Paid(long cents) { Paid { if (cents < 0) throw new IllegalArgumentException(); } }
+ * }</pre>
+ *
+ * <p>Marking every record would fail the pipelines that allow no {@code unchecked} type, and marking none would hide the
+ * validation. This class therefore reads the bytecode. The opcodes are in chapter 7 of the JVM specification.
  */
 final class Assignments {
     /** Kotlin's null checks, and the usual initial values. An instance method could refuse its receiver. */

@@ -10,7 +10,18 @@ import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Tells a field that caches a computed value, such as a hash code, from one whose value a copy has lost. */
+/**
+ * Distinguishes a field that caches a computed value from one whose value a copy has lost. Neither of these is stored:
+ *
+ * <pre>{@code
+ * private long cachedTotal; // total() computes it from the lines
+ * private long discount;    // only the constructor sets it
+ * }</pre>
+ *
+ * <p>Refusing both would break classes that release 0.6 accepts, and ignoring both would lose an event's discount. A field
+ * is therefore accepted if the copy's methods compute the same value again. Names only select the methods to call; the
+ * comparison with the original decides.
+ */
 final class CachedFields {
     private CachedFields() {}
 
