@@ -1,16 +1,11 @@
 package view
 
 import (
-	"context"
-	"errors"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // Tables with different runners are rarely at one offset while appends continue. A query that waits for that therefore
@@ -118,34 +113,4 @@ func (n *Snapshot) isAligned() bool {
 		}
 	}
 	return true
-}
-
-// endAtCommit moves the end of a batch to the end of its last commit. A read of some topics can stop among a commit's events
-// of other topics, and a statement that reads those up to the table's offset would see half of the commit.
-func (r *runner) endAtCommit(ctx context.Context, b *batch, removal uint64) error {
-	if b.last {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	last := b.records[len(b.records)-1].Offset
-	from := r.point(cursor{History: b.end.History, Offset: last - 1})
-	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: r.shard, From: from, Commits: true}
-	for next, err := range logscan.Batches(ctx, r.readerSince(removal), spec) {
-		if err != nil {
-			return err
-		}
-		if len(next.Commits) == 0 {
-			continue
-		}
-		if next.Commits[0] != last {
-			break
-		}
-		b.end.Offset = next.Position.Offset
-		if len(next.Commits) > 1 {
-			b.end.Offset = next.Commits[1] - 1
-		}
-		return nil
-	}
-	return errors.New("an event was removed while the view was reading it")
 }

@@ -2,36 +2,6 @@ package view
 
 import "github.com/gesta-db/gesta/internal/resource"
 
-// assignment is the definition that a table is to have.
-type assignment struct {
-	t   *table
-	def definition
-	// isNew is set if the table is not in the file yet.
-	isNew bool
-	indexPlan
-}
-
-// definitionOf returns the definition that a new build of a view would have. It performs no I/O. The caller must not hold
-// the lock.
-func (s *tableSet) definitionOf(o *Options, r *resource.Resource) (definition, error) {
-	spec, err := r.View()
-	if err != nil {
-		return definition{}, err
-	}
-	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: placementOf(o, spec.Topic)}
-	d.Schemas = o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
-	if spec.Captured {
-		s.expandCaptured(o, &d)
-	}
-	return d, nil
-}
-
-// isValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the
-// newest fold if the node refolds. The caller holds the read lock.
-func (t *table) isValid(o *Options) bool {
-	return !t.foreign && t.def.Topic.equal(placementOf(o, t.plan.topic)) && !t.isFromEarlierFold(o.States)
-}
-
 // assign returns the tables that a view needs.
 func (r *reconciler) assign(view *resource.Resource) (all []assignment, err error) {
 	want, err := r.tables.definitionOf(r.o, view)

@@ -8,19 +8,6 @@ import (
 
 // IsBuilt and BuildNotes take no lock, because each commit of a build holds the write lock for long.
 
-// updateBuildProgress copies the progress of the table's build to t.building. The caller holds the write lock.
-func (t *table) updateBuildProgress() {
-	if t.built() {
-		t.building.Store(nil)
-		return
-	}
-	fraction := t.fraction()
-	t.building.Store(&fraction)
-}
-
-// IsBuilt reports whether the table has reached the end of every shard at least once.
-func (t *Table) IsBuilt() bool { return t.t.building.Load() == nil }
-
 // LacksTable reports whether a view that defines a table or column has no table in a catalog.
 func (s *Store) LacksTable(c *Catalog, name string) bool {
 	views, _, _ := s.o.Meta.Resources(resource.KindView)

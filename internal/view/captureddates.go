@@ -1,13 +1,9 @@
 package view
 
 import (
-	"context"
-	"errors"
 	"slices"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
-	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
@@ -65,61 +61,4 @@ func (p *plan) dateColumns() (columns []int) {
 		}
 	}
 	return columns
-}
-
-// scanLegacyDates observes the rows and versions that an earlier release has written. Queries and writes continue.
-func (a analyzer) scanLegacyDates(ctx context.Context) (err error) {
-	var tables []*table
-	a.tables.inspect(func() { tables = slices.Clone(a.tables.all) })
-	for _, t := range tables {
-		if t.plan.needsDateScan.Load() {
-			err = errors.Join(err, a.saveDates(ctx, t))
-		}
-	}
-	return err
-}
-
-// saveDates scans a table, and saves the kinds of its dates.
-func (a analyzer) saveDates(ctx context.Context, t *table) error {
-	f := a.file
-	f.mu.Lock()
-	def := t.def
-	alterations := t.statistics.alterations
-	f.mu.Unlock()
-	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) error { return t.scanDates(conn, &def) })
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped || t.statistics.alterations != alterations { // another table may have had the name
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	a.tables.publish(func() {
-		t.plan.needsDateScan.Store(false)
-		t.changes++ // live queries lose their warnings
-	})
-	return f.setProgress(t, "dates", t.plan.heldDates())
-}
-
-// scanDates observes all rows and versions of a table under a definition.
-func (t *table) scanDates(conn *sqlite.Conn, d *definition) error {
-	p := t.plan
-	columns := p.dateColumns()
-	var names []string
-	for _, i := range columns {
-		names = append(names, sqlite.Quote(p.columns[p.builtins+i].Name))
-	}
-	from := "select " + strings.Join(names, ", ") + " from "
-	rows, _ := t.names(d)
-	query := from + rows
-	if t.history {
-		query += " union all " + from + t.historyName(d)
-	}
-	return conn.Query(query, func(row *sqlite.Stmt) error {
-		for at, i := range columns {
-			p.observeDates(i, string(row.Column(at).Bytes()))
-		}
-		return nil
-	})
 }

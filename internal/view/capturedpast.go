@@ -6,12 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
-	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 )
@@ -61,27 +60,6 @@ func errBeforeSnapshot(view string, end time.Time) error {
 	}
 	return errs.New(errs.Invalid, "view %s has no complete past before the end of its table's initial snapshot; "+
 		"%s, or query %[1]s_history", view, remedy).With("field", "at").With("view", view)
-}
-
-// inferInitialSnapshot returns cursor.Initial after a table's next records. Release 0.5 depends on it after a rollback, so
-// it is maintained even if the source has recorded the snapshot.
-func (r *runner) inferInitialSnapshot(ctx context.Context, m member, records []*record) (fallback.InitialSnapshot, error) {
-	known := m.Initial
-	if !m.history || !m.plan.captured {
-		return known, nil
-	}
-	definitions := m.lanes[r.shard].definitions.versions
-	known.Source = definitions[len(definitions)-1].Source
-	known.End = max(known.End, definitions[0].offset)
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	return known.After(ctx, r.readerSince(m.Removal), func(yield func(*eventwire.View) bool) {
-		for _, e := range records {
-			if !yield(&e.View) {
-				return
-			}
-		}
-	})
 }
 
 // checkUnrecordedSnapshot refuses an offset that package fallback places inside the initial snapshot.
@@ -138,62 +116,21 @@ func (t *table) sourceWithPendingSnapshot(ctx context.Context, o *Options) (stri
 	return capturing.Name, nil
 }
 
-// columnOrigin is the definition that added a column to an existing table, or last changed its type.
-type columnOrigin struct {
-	Name    string `json:"name"`
-	Offset  uint64 `json:"offset"`
-	Time    int64  `json:"time"`
-	Retyped bool   `json:"retyped,omitempty"`
-}
-
-// originsOf returns the origins of those columns of the newest definition that the oldest lacks in that form.
-func originsOf(versions []tableVersion) (origins []columnOrigin) {
-	for _, c := range versions[len(versions)-1].Columns {
-		for i := len(versions) - 1; i > 0; i-- {
-			before := versions[i-1].Columns
-			at := slices.IndexFunc(before, func(other tabledef.Column) bool { return other.ID == c.ID })
-			if at < 0 || before[at].Type.Kind != c.Type.Kind || before[at].Type.Native != c.Type.Native {
-				origins = append(origins, columnOrigin{c.Name, versions[i].offset, versions[i].recorded, at >= 0})
-				break
-			}
-		}
+// checkPastTakeover is like checkTakeover, but also finds the rows that have been replaced or deleted since.
+func (t *table) checkPastTakeover(ctx context.Context, l *layout, at position.Position) (*coverage.Uncovered, error) {
+	i := slices.IndexFunc(l.Takeovers, func(o takeover) bool { return o.Offset <= at.Offset })
+	if i < 0 || t.isClean(l.Takeovers[i], at.Offset) {
+		return nil, nil
 	}
-	return origins
-}
-
-// CheckPastColumns returns a warning for each captured column that a statement depends on, but that the table did not have
-// with its current type at an offset. reads reports whether the statement reads one of the view's columns.
-func (t *Table) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []notice.Notice) {
-	l := t.t.newestLayout.Load()
-	if l == nil {
-		return nil
+	last := l.Takeovers[i]
+	isRecorded, err := t.coverage.WasRecording(ctx, t.plan.topic, last.Source, last.Time)
+	if err != nil || isRecorded {
+		return nil, err
 	}
-	for _, origin := range l.Origins {
-		if offset >= origin.Offset || !t.t.plan.dependsOn(origin.Name, reads) {
-			continue
-		}
-		change := "did not exist"
-		if origin.Retyped {
-			change = "had another type"
-		}
-		since := coveragelog.FormatTime(time.Unix(0, origin.Time))
-		cause := "column " + origin.Name + " " + change + " before " + since + "; omit it, or query a later time"
-		warnings = append(warnings, differsFromTable(cmp.Or(t.HistoryOf, t).Name, cause))
+	search := fallback.ForeignRow{Topic: t.plan.topic, Source: last.Source, Takeover: last.Offset}
+	found, err := t.coverage.HadForeignRows(ctx, search, at)
+	if err != nil || !found {
+		return nil, err
 	}
-	return warnings
-}
-
-// dependsOn reports whether a column of the captured table selects the rows, or determines a column that is read.
-func (p *plan) dependsOn(captured string, reads func(column string) bool) bool {
-	for i := range p.source {
-		if p.source[i].Name == captured && reads(p.columns[p.builtins+i].Name) {
-			return true
-		}
-	}
-	for _, x := range p.values {
-		if reads(x.name) && x.readsAny([]string{captured}) {
-			return true
-		}
-	}
-	return p.where != nil && p.where.readsAny([]string{captured})
+	return &coverage.Uncovered{Span: coverage.Span{Reason: coverage.ForeignRows}, Source: last.Source}, nil
 }

@@ -79,13 +79,3 @@ func (t *table) failedKeysQuery() string {
 	return "select key, max(instr(_error, ?)) from " + failed +
 		" where _error is not null and key > ? group by key order by key limit ?"
 }
-
-// readErrorKeys returns the first keys of a table's rows that have an error.
-func readErrorKeys(conn *sqlite.Conn, table string) (keys []string, err error) {
-	sql := "select distinct key from " + sqlite.Quote(table) + " where _error is not null order by key limit ?"
-	err = conn.Query(sql, func(row *sqlite.Stmt) error {
-		keys = append(keys, row.Column(0).Text())
-		return nil
-	}, maxErrorKeys)
-	return keys, err
-}

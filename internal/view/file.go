@@ -2,7 +2,6 @@ package view
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -101,40 +100,6 @@ func (f *file) check() error {
 	return nil
 }
 
-// transact runs write in a transaction, and then calls commit, which must call f.commit. The caller holds f.mu.
-func (f *file) transact(write, commit func() error) (err error) {
-	defer func() {
-		if f.conn.InTransaction() {
-			err = errors.Join(err, f.conn.Exec("rollback"))
-		}
-		if isUnusable(err) {
-			f.damage.Store(&err)
-		}
-	}()
-	if err := f.exec("begin"); err != nil {
-		return err
-	}
-	if err := write(); err != nil {
-		return err
-	}
-	if err := commit(); err != nil {
-		return err
-	}
-	if f.logBytes() > checkpointBytes {
-		f.checkpoint()
-	}
-	return nil
-}
-
-func (f *file) commit() error { return f.exec("commit") }
-
-// checkpoint copies the part of the write-ahead log that no reader prevents. The caller holds f.mu.
-func (f *file) checkpoint() {
-	if err := f.exec("pragma wal_checkpoint(passive)"); isUnusable(err) { // after other errors, the next commit retries
-		f.damage.Store(&err)
-	}
-}
-
 // checkpointAbove runs a checkpoint if there are more than a number of bytes to copy.
 func (f *file) checkpointAbove(bytes int64) {
 	if f.pages.UncopiedBytes() > bytes {
@@ -142,16 +107,6 @@ func (f *file) checkpointAbove(bytes int64) {
 		defer f.mu.Unlock()
 		f.checkpoint()
 	}
-}
-
-// setProgress changes one field of a table's stored progress. The caller holds f.mu.
-func (f *file) setProgress(t *table, field string, value any) error {
-	encoded, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	const sql = `update "@tables" set progress = json_set(progress, ?, json(?)) where id = ?`
-	return f.exec(sql, "$."+field, string(encoded), t.id)
 }
 
 // pinnedLogBytes returns the size of the commits that no checkpoint has copied. Above checkpointBytes, the cause is a
@@ -167,35 +122,16 @@ func (f *file) logBytes() int64 {
 	return info.Size()
 }
 
-// maxStatements limits the cached statements. A view has one for each combination of missing fields.
-const maxStatements = 1024
-
-// query runs a statement, which it prepares only once.
-func (f *file) query(sql string, row func(*sqlite.Stmt) error, args ...any) (err error) {
-	statement := f.statements[sql]
-	if statement == nil {
-		if len(f.statements) == maxStatements {
-			f.closeStatements()
+// truncateLog waits up to checkpointWait for readers, and empties the write-ahead log. Unless that is urgent, it gives up
+// when a runner needs the writer. The caller holds f.mu.
+func (f *file) truncateLog(urgent bool) (err error) {
+	f.conn.SetBusyTimeout(yieldInterval)
+	defer f.conn.SetBusyTimeout(checkpointWait)
+	for range checkpointWait / yieldInterval {
+		err = f.conn.TruncateLog()
+		if !errors.Is(err, sqlite.ErrBusy) || (!urgent && f.hasWaitingRunners()) {
+			break
 		}
-		if statement, err = f.conn.Prepare(sql); err != nil {
-			return err
-		}
-		f.statements[sql] = statement
 	}
-	return statement.Query(row, args...)
-}
-
-func (f *file) exec(sql string, args ...any) error { return f.query(sql, nil, args...) }
-
-// integer returns the first column of a statement's last row.
-func (f *file) integer(sql string, args ...any) (n int64, err error) {
-	err = f.query(sql, func(row *sqlite.Stmt) error { n = row.Column(0).Int(); return nil }, args...)
-	return n, err
-}
-
-func (f *file) closeStatements() {
-	for _, statement := range f.statements {
-		statement.Close()
-	}
-	clear(f.statements)
+	return err
 }

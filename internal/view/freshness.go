@@ -124,19 +124,6 @@ func (s *Store) isChangeStalled(t *table) bool {
 	return cmp.Or(s.tables.outcome.failure, s.o.CheckSpace()) != nil
 }
 
-// replacementReason describes why no table with the new definition has replaced t. The caller holds the read lock.
-func (s *tableSet) replacementReason(t *table) string {
-	if err := s.outcome.errorOf(t.def.Name); err != nil {
-		return err.Error()
-	}
-	for _, next := range s.all {
-		if next.def.Resource == t.def.Resource && !next.def.Serving && !next.def.Successor {
-			return next.reason()
-		}
-	}
-	return "the build has not started"
-}
-
 func (v *verdict) warn(code notice.Code, format string, args ...any) {
 	v.warnings = append(v.warnings, notice.New(code, format, args...))
 }
@@ -166,4 +153,29 @@ func (n *Snapshot) hurry(v *verdict) {
 			n.store.waiters.recordWait()
 		}
 	}
+}
+
+// isConvertingSearch reports whether a table's full-text index of an earlier release is being replaced. If that fails,
+// the old index serves queries.
+func (s *Store) isConvertingSearch(t *table) bool {
+	isSearch := func(x tableIndex) bool {
+		_, is := x.(searchIndex)
+		return is
+	}
+	return slices.ContainsFunc(t.outdated, isSearch) &&
+		cmp.Or(s.tables.outcome.failure, t.indexingFailure(), s.o.CheckSpace()) == nil
+}
+
+// trailsItsSource reports whether a captured table is behind another of the query's tables that has the same source. Each
+// then shows a different state of the database. The caller holds the read lock.
+func (n *Snapshot) trailsItsSource(t *table) bool {
+	own := t.newestLayout.Load()
+	if own == nil || t.coverage == nil {
+		return false
+	}
+	shard := t.shards[0]
+	return slices.ContainsFunc(n.tables, func(other *table) bool {
+		l := other.newestLayout.Load()
+		return l != nil && l.Source == own.Source && other.progress.Cursors[shard].Offset > t.progress.Cursors[shard].Offset
+	})
 }

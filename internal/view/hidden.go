@@ -1,14 +1,11 @@
 package view
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
 	"math"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // hiddenTable holds a b-tree that is being filled or emptied. It has the names of a table that does not serve, and a row
@@ -29,8 +26,6 @@ func (f *file) newHiddenTable(of *definition) *hiddenTable {
 // internal is like table.internal.
 func (h *hiddenTable) internal(suffix string) string { return internalName(h.id, suffix) }
 
-func internalName(id int64, suffix string) string { return sqlite.Quote(fmt.Sprint("@", id, suffix)) }
-
 // register adds the table to @tables. Its cursors are beyond the end of every log. An earlier release therefore never
 // writes to it, and confirms no erasure in its topic before dropping it.
 func (h *hiddenTable) register(f *file) error {
@@ -41,40 +36,6 @@ func (h *hiddenTable) register(f *file) error {
 	def, _ := json.Marshal(h.def) // neither can fail for strings and numbers
 	state, _ := json.Marshal(p)
 	return f.exec(`insert into "@tables" values (?, ?, ?)`, h.id, string(def), string(state))
-}
-
-// dropper empties and drops the hidden tables in file.discarded.
-type dropper struct{ *batcher }
-
-func (d dropper) run(ctx context.Context) {
-	d.serve(ctx, "cannot delete a dropped table or index of a view; retrying", d.dropAll)
-}
-
-func (d dropper) dropAll(ctx context.Context) error {
-	for {
-		var discarded []*hiddenTable
-		d.tables.inspect(func() { discarded = d.file.discarded })
-		if len(discarded) == 0 {
-			return nil
-		}
-		if err := d.empty(ctx, discarded[0]); err != nil {
-			return err
-		}
-		if err := d.dropFirst(discarded[0]); err != nil {
-			return err
-		}
-	}
-}
-
-// empty deletes the entries of a b-tree in their order, which writes each page about once.
-func (d dropper) empty(ctx context.Context, h *hiddenTable) error {
-	if h.tree == "" {
-		return nil
-	}
-	return d.repeat(ctx, func() (batchStep, error) {
-		tree, err := d.file.conn.Tree(h.tree)
-		return func() (bool, error) { return tree.DeleteFirst(d.o.Batching.StepRows, stepPages) }, err
-	})
 }
 
 // dropFirst drops the first of the discarded tables. If an earlier run has left it, that discards its large b-trees.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -30,21 +29,6 @@ func (t *table) historyName(d *definition) string {
 		return t.internal(resource.HistorySuffix)
 	}
 	return sqlite.Quote(d.Name + resource.HistorySuffix)
-}
-
-// hideCollidingHistories keeps a history table under its internal name while a view has its public one. apply prevents
-// that for the current definitions, but a table of an earlier one serves until it is replaced.
-func hideCollidingHistories(all []assignment) {
-	serving := map[string]bool{}
-	for i := range all {
-		if d := &all[i].def; d.Serving {
-			serving[d.Name] = true
-		}
-	}
-	for i := range all {
-		d := &all[i].def
-		d.HistoryHidden = d.Spec.History && serving[d.Name+resource.HistorySuffix]
-	}
 }
 
 // versionWriter records a batch of changes in a table's history. A version that the batch itself ends is written complete,
@@ -108,9 +92,6 @@ func (w *versionWriter) write(i int) error {
 	}
 	return w.f.exec(w.add, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd))
 }
-
-// time returns the stored form of the change's recorded time.
-func (c *change) time() string { return sqlite.Timestamp(time.Unix(0, c.recorded)) }
 
 // addHistory adds the history table of a view to the catalog, if it has one.
 func (c *Catalog) addHistory(v *Table) {

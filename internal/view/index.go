@@ -1,40 +1,12 @@
 package view
 
 import (
-	"strings"
+	"fmt"
+	"slices"
 
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
-
-// index describes an index of a table or of its history, both to create it and to count its entries.
-type index struct {
-	name      string   // quoted
-	terms     []string // quoted columns, or expressions
-	condition string   // set for a partial index
-	unique    bool
-	versioned bool // the columns of validity follow the terms
-}
-
-// create returns the statement that adds the index to the table with a quoted name. Earlier releases
-// parse the stored text after a rollback, so its spacing must not change.
-func (x index) create(table string) string {
-	kind := "index"
-	if x.unique {
-		kind = "unique index"
-	}
-	terms := strings.Join(x.terms, ", ")
-	if x.versioned {
-		terms += ", " + validity
-	}
-	return "create " + kind + " " + x.name + " on " + table + " (" + terms + ")" + x.where()
-}
-
-func (x index) where() string {
-	if x.condition == "" {
-		return ""
-	}
-	return " where " + x.condition
-}
 
 // indexedTable selects the rows of a table or their history.
 type indexedTable int
@@ -44,28 +16,60 @@ const (
 	ofHistory
 )
 
-// indexes returns the built-in indexes of the table's rows or of their history, followed by the configured ones.
-func (t *table) indexes(of indexedTable, configured [][]string) []index {
-	prefix := " "
-	key := t.plan.primaryKey()
-	versioned := of == ofHistory
-	if versioned {
-		prefix = " history "
-		key = []string{"key"}
-	}
-	all := []index{
-		{name: t.internal(prefix + "key"), terms: quoteEach(key), unique: !versioned, versioned: versioned},
-		{name: t.internal(prefix + "errors"), terms: []string{"key"}, condition: "_error is not null", versioned: versioned},
-		{name: t.internal(prefix + "numeric key"), terms: []string{sqlite.NumericKey}, condition: sqlite.IsNumericKey},
-	}
-	for _, columns := range configured {
-		name := t.internal(prefix + "(" + strings.Join(columns, ", ") + ")")
-		var terms []string
-		for _, entry := range columns {
-			column, collate := t.indexedColumn(entry)
-			terms = append(terms, sqlite.Quote(column)+collate)
+// tableIndex is a b-tree index of a table or of its history, or the table's full-text index. A method that runs during a
+// schema change takes the definition whose names the table then has.
+type tableIndex interface {
+	// id distinguishes the indexes of one table.
+	id() string
+	// source returns the quoted name of the indexed table.
+	source(d *definition) string
+	// sortKey returns the expressions by which entries are ordered. The last is rowid.
+	sortKey() []string
+	// isStored reports whether the file has the index in the form that this release creates.
+	isStored(f *file) (bool, error)
+
+	// create indexes all rows at once.
+	create(f *file, d *definition) error
+	drop(c *schemaChange, d *definition) error
+
+	// createHidden creates an empty index in a hidden table.
+	createHidden(f *file, h *hiddenTable) error
+	// openHidden returns the writer of that index, for one transaction.
+	openHidden(f *file, h *hiddenTable) (indexWriter, error)
+	// adopt moves that index to the table, once it is complete.
+	adopt(f *file, d *definition, h *hiddenTable) error
+}
+
+// indexWriter writes to an index that is being built.
+type indexWriter interface {
+	// add indexes the first n of the rows, at least one, except those that have been indexed or deleted.
+	add(rowids []int64) (n int, err error)
+	// update replaces the entries that the build's triggers have listed with those of the current rows.
+	update() error
+}
+
+// allIndexes returns the indexes that the table has under a spec.
+func (t *table) allIndexes(spec *resource.View) (all []tableIndex) {
+	add := func(of indexedTable) {
+		for _, x := range t.indexes(of, spec.Indexes) {
+			all = append(all, without([]tableIndex{treeIndex{t, of, x}}, all)...)
 		}
-		all = append(all, index{name: name, terms: terms, versioned: versioned})
+	}
+	add(ofRows)
+	if t.history {
+		add(ofHistory)
+	}
+	if len(spec.Search) > 0 {
+		all = append(all, searchIndex{t, spec.Search})
 	}
 	return all
 }
+
+// without returns the indexes in all that are not in excluded.
+func without(all, excluded []tableIndex) []tableIndex {
+	return slices.DeleteFunc(slices.Clone(all), func(x tableIndex) bool {
+		return slices.ContainsFunc(excluded, func(other tableIndex) bool { return other.id() == x.id() })
+	})
+}
+
+func internalName(id int64, suffix string) string { return sqlite.Quote(fmt.Sprint("@", id, suffix)) }

@@ -1,67 +1,10 @@
 package view
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
 )
-
-// tableIndex is a b-tree index of a table or of its history, or the table's full-text index. A method that runs during a
-// schema change takes the definition whose names the table then has.
-type tableIndex interface {
-	// id distinguishes the indexes of one table.
-	id() string
-	// source returns the quoted name of the indexed table.
-	source(d *definition) string
-	// sortKey returns the expressions by which entries are ordered. The last is rowid.
-	sortKey() []string
-	// isStored reports whether the file has the index in the form that this release creates.
-	isStored(f *file) (bool, error)
-
-	// create indexes all rows at once.
-	create(f *file, d *definition) error
-	drop(c *schemaChange, d *definition) error
-
-	// createHidden creates an empty index in a hidden table.
-	createHidden(f *file, h *hiddenTable) error
-	// openHidden returns the writer of that index, for one transaction.
-	openHidden(f *file, h *hiddenTable) (indexWriter, error)
-	// adopt moves that index to the table, once it is complete.
-	adopt(f *file, d *definition, h *hiddenTable) error
-}
-
-// indexWriter writes to an index that is being built.
-type indexWriter interface {
-	// add indexes the first n of the rows, at least one, except those that have been indexed or deleted.
-	add(rowids []int64) (n int, err error)
-	// update replaces the entries that the build's triggers have listed with those of the current rows.
-	update() error
-}
-
-// allIndexes returns the indexes that the table has under a spec.
-func (t *table) allIndexes(spec *resource.View) (all []tableIndex) {
-	add := func(of indexedTable) {
-		for _, x := range t.indexes(of, spec.Indexes) {
-			all = append(all, without([]tableIndex{treeIndex{t, of, x}}, all)...)
-		}
-	}
-	add(ofRows)
-	if t.history {
-		add(ofHistory)
-	}
-	if len(spec.Search) > 0 {
-		all = append(all, searchIndex{t, spec.Search})
-	}
-	return all
-}
-
-// without returns the indexes in all that are not in excluded.
-func without(all, excluded []tableIndex) []tableIndex {
-	return slices.DeleteFunc(slices.Clone(all), func(x tableIndex) bool {
-		return slices.ContainsFunc(excluded, func(other tableIndex) bool { return other.id() == x.id() })
-	})
-}
 
 // findOutdatedIndexes sets t.outdated for a table that was loaded from the file.
 func (t *table) findOutdatedIndexes(f *file) error {
@@ -93,17 +36,6 @@ func (t *table) indexingFailure() error {
 		}
 	}
 	return nil
-}
-
-// isConvertingSearch reports whether a table's full-text index of an earlier release is being replaced. If that fails,
-// the old index serves queries.
-func (s *Store) isConvertingSearch(t *table) bool {
-	isSearch := func(x tableIndex) bool {
-		_, is := x.(searchIndex)
-		return is
-	}
-	return slices.ContainsFunc(t.outdated, isSearch) &&
-		cmp.Or(s.tables.outcome.failure, t.indexingFailure(), s.o.CheckSpace()) == nil
 }
 
 // indexPlan is what one migration does to the indexes of a table.
@@ -173,4 +105,76 @@ func (r *reconciler) planIndex(t *table, x tableIndex) (b *indexBuild, canAdd bo
 		return nil, true, err
 	}
 	return &indexBuild{t: t, index: x, hidden: f.newHiddenTable(&t.def)}, false, nil
+}
+
+// buildOf returns the build of an index, or nil.
+func (t *table) buildOf(x tableIndex) *indexBuild {
+	for _, b := range t.builds {
+		if b.index.id() == x.id() {
+			return b
+		}
+	}
+	return nil
+}
+
+// isActive reports whether the hidden table exists. The caller holds file.mu or tableSet.mu.
+func (b *indexBuild) isActive() bool { return !b.t.dropped && slices.Contains(b.t.builds, b) }
+
+// updateBuilds applies the current transaction's changes of rows to the indexes that are being built.
+func (t *table) updateBuilds(f *file) error {
+	for _, b := range t.builds {
+		w, err := b.index.openHidden(f, b.hidden)
+		if err != nil {
+			return err
+		}
+		if err := w.update(); err != nil {
+			return err
+		}
+		if err := f.exec("delete from " + b.hidden.internal(" unindexed")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// indexChanges brings the full-text table up to date with the rows.
+func (t *table) indexChanges(f *file) error {
+	if len(t.def.Spec.Search) == 0 {
+		return nil
+	}
+	x := searchIndex{t, t.def.Spec.Search}
+	changed := t.internal(" unindexed")
+	if err := x.writer(f, x.name(&t.def), changed).update(); err != nil {
+		return err
+	}
+	return f.exec("delete from " + changed)
+}
+
+// searchTables returns the quoted names of the table's full-text index and of one that is being built. The caller holds
+// file.mu.
+func (t *table) searchTables() (names []string) {
+	if t.dropped {
+		return nil
+	}
+	if _, search := t.names(&t.def); len(t.def.Spec.Search) > 0 {
+		names = append(names, search)
+	}
+	for _, b := range t.builds {
+		if _, isSearch := b.index.(searchIndex); isSearch {
+			names = append(names, b.hidden.internal(resource.SearchSuffix))
+		}
+	}
+	return names
+}
+
+// indexedColumns returns the columns of each index in the table's definition.
+func (t *table) indexedColumns() (indexes [][]string) {
+	for _, entries := range t.def.Spec.Indexes {
+		names := make([]string, len(entries))
+		for i, entry := range entries {
+			names[i], _ = t.indexedColumn(entry)
+		}
+		indexes = append(indexes, names)
+	}
+	return indexes
 }

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"context"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/notice"
@@ -128,30 +127,4 @@ func (n *Snapshot) countChanges() (changes uint64) {
 		}
 	}
 	return changes
-}
-
-// waitKeyChange implements WaitChange for a query by key.
-func (n *Snapshot) waitKeyChange(ctx context.Context) error {
-	s := n.store
-	for {
-		var written, general <-chan struct{}
-		s.tables.inspect(func() { written, general = n.key.written, s.tables.watches.general })
-		if n.HasChanged() {
-			return nil
-		}
-		select {
-		case <-written:
-		case <-general:
-		case <-s.stopped:
-			return errClosed
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-// wakeAll closes a channel and replaces it.
-func wakeAll(c *chan struct{}) {
-	close(*c)
-	*c = make(chan struct{})
 }

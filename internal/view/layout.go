@@ -1,21 +1,14 @@
 package view
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
-	"math"
 	"slices"
+	"strings"
 
-	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
 // The columns of a captured view come from the table's definitions in the log. A runner reads the new definitions before it
@@ -80,48 +73,6 @@ func (c *sourceColumn) at(offset uint64) columnChange {
 	return found
 }
 
-// isPlaceholder reports whether the definition is that of a captured view whose columns are not known yet.
-func (d *definition) isPlaceholder() bool { return d.Spec.Captured && d.Layout == nil }
-
-// expandCaptured adds the columns of the captured table to a definition. The caller must not hold the lock.
-func (s *tableSet) expandCaptured(o *Options, d *definition) {
-	s.inspect(func() {
-		for _, t := range s.all {
-			l := t.newestLayout.Load()
-			if l == nil || t.def.Resource != d.Resource || t.plan.topic != d.Spec.Topic || !t.isValid(o) {
-				continue
-			}
-			if d.Layout == nil || l.Offset >= d.Layout.Offset {
-				d.Layout = l
-			}
-		}
-	})
-	v := &d.Spec
-	columns := map[string]resource.ViewColumn{}
-	maps.Copy(columns, v.Columns)
-	names := d.Layout.namesIn(v)
-	for i, name := range names {
-		columns[name] = resource.ViewColumn{Type: d.Layout.Columns[i].Type}
-	}
-	if len(columns) > 0 {
-		v.Columns = columns
-	}
-	// As in the source database, an index disappears with its column.
-	isGone := func(name string) bool {
-		_, exists := columns[name]
-		return !exists && !slices.Contains(v.BuiltinColumns(), name)
-	}
-	v.Indexes = slices.DeleteFunc(v.Indexes, func(index []string) bool { return slices.ContainsFunc(index, isGone) })
-	v.Indexes = d.Layout.indexes(v.Indexes, names)
-	v.Search = slices.DeleteFunc(v.Search, isGone)
-	if len(v.Indexes) == 0 { // as after decoding
-		v.Indexes = nil
-	}
-	if len(v.Search) == 0 {
-		v.Search = nil
-	}
-}
-
 // namesIn returns the names that the columns have in a view. l may be nil.
 func (l *layout) namesIn(v *resource.View) []string {
 	if l == nil {
@@ -134,106 +85,11 @@ func (l *layout) namesIn(v *resource.View) []string {
 	return v.CapturedNames(names)
 }
 
-// definitionLog holds the definitions of a topic's table that have been read from one shard.
-type definitionLog struct {
-	versions []tableVersion
-	end      position.Position
-	problem  error // why the view cannot follow the table
-}
-
 // tableVersion is a definition, with the offset and the recorded time of its event.
 type tableVersion struct {
 	*tabledef.Table
 	offset   uint64
 	recorded int64
-}
-
-// followDefinitions reads the definitions of a captured table up to at least an offset, and requests a reconciliation if its
-// layout has changed. It fails while the view cannot follow the table.
-func (r *runner) followDefinitions(ctx context.Context, t *table, offset uint64) error {
-	log := &t.lanes[r.shard].definitions
-	known := t.newestLayout.Load()
-	if known != nil {
-		offset = max(offset, known.Offset)
-	}
-	count := len(log.versions)
-	err := r.readDefinitions(ctx, t.plan.topic, log, offset)
-	if errs.CodeOf(err) == errs.Trimmed { // retention keeps the definitions of all retained rows
-		*log = definitionLog{}
-		count = 0
-		err = r.readDefinitions(ctx, t.plan.topic, log, offset)
-	}
-	if len(log.versions) > count {
-		var newest *layout
-		newest, log.problem = layoutOf(log.versions)
-		if log.problem == nil {
-			if failed := r.watchTakeover(ctx, t, newest); failed != nil {
-				t.isExamined.Store(false) // until watchSources has completed the search
-				t.lanes[r.shard].caveat = nil
-				err = errors.Join(err, failed)
-			}
-			t.newestLayout.Store(newest)
-			r.scheduler.wakeReconciler()
-		}
-	}
-	if err == nil && len(log.versions) == 0 {
-		return fmt.Errorf("no source has captured a table into topic %s yet; check the topic's name, and "+
-			"`gesta sources list`", t.plan.topic)
-	}
-	return errors.Join(err, log.problem)
-}
-
-// readDefinitions adds the definitions of a topic's tables to log, up to at least an offset.
-func (r *runner) readDefinitions(ctx context.Context, topic string, log *definitionLog, offset uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	// The first read accepts any replica. If that is behind, the second waits for the end of the log.
-	for _, removal := range []uint64{0, math.MaxUint64} {
-		if log.end.Offset >= offset {
-			break
-		}
-		spec := event.ReadSpec{
-			Scope: event.ScopeTopic, Topic: []byte(event.Tables), KeyPrefix: []byte(topic + "/"), ReportEnd: true,
-			From: r.point(cursor{History: log.end.History, Offset: log.end.Offset}),
-		}
-		for next, err := range logscan.Batches(ctx, r.readerSince(removal), spec) {
-			if err != nil {
-				return err
-			}
-			if err := log.add(next); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// add adds the definitions in a batch.
-func (l *definitionLog) add(next event.Batch) error {
-	versions := l.versions
-	for _, encoded := range next.Events {
-		var e eventwire.Recorded
-		if err := eventwire.DecodeRecorded(encoded, &e); err != nil {
-			return err
-		}
-		if e.Type != tabledef.EventType {
-			continue
-		}
-		documents := [][]byte{e.Data}
-		if previous := e.Metadata[tabledef.MetadataPrevious]; previous != "" && len(versions) == 0 {
-			documents = [][]byte{[]byte(previous), e.Data}
-		}
-		for _, document := range documents {
-			t := &tabledef.Table{}
-			if err := json.Unmarshal(document, t); err != nil {
-				return fmt.Errorf("the table definition at offset %d is malformed: %w", e.Offset, err)
-			}
-			versions = append(versions, tableVersion{t, e.Offset, e.RecordedTime.UnixNano()})
-		}
-	}
-	l.versions = versions
-	l.end = next.Position
-	return nil
 }
 
 // layoutOf returns the layout that results from the definitions of a table, oldest first.
@@ -293,4 +149,101 @@ var capturedTypes = map[tabledef.Kind]string{
 	tabledef.JSON: "json", tabledef.JSONText: "json", tabledef.Array: "json",
 	tabledef.Text: "text", tabledef.Bytes: "text", tabledef.UUID: "text", tabledef.Enum: "text", tabledef.Set: "text",
 	tabledef.Date: "text", tabledef.Time: "text", tabledef.Duration: "text", tabledef.Other: "text",
+}
+
+// columnOrigin is the definition that added a column to an existing table, or last changed its type.
+type columnOrigin struct {
+	Name    string `json:"name"`
+	Offset  uint64 `json:"offset"`
+	Time    int64  `json:"time"`
+	Retyped bool   `json:"retyped,omitempty"`
+}
+
+// originsOf returns the origins of those columns of the newest definition that the oldest lacks in that form.
+func originsOf(versions []tableVersion) (origins []columnOrigin) {
+	for _, c := range versions[len(versions)-1].Columns {
+		for i := len(versions) - 1; i > 0; i-- {
+			before := versions[i-1].Columns
+			at := slices.IndexFunc(before, func(other tabledef.Column) bool { return other.ID == c.ID })
+			if at < 0 || before[at].Type.Kind != c.Type.Kind || before[at].Type.Native != c.Type.Native {
+				origins = append(origins, columnOrigin{c.Name, versions[i].offset, versions[i].recorded, at >= 0})
+				break
+			}
+		}
+	}
+	return origins
+}
+
+// takeover is the definition with which a table's source has replaced one of another name.
+type takeover struct {
+	Source string `json:"source"`
+	Offset uint64 `json:"offset"`
+	Time   int64  `json:"time"`
+}
+
+func takeoversOf(versions []tableVersion) (all []takeover) {
+	for i := len(versions) - 1; i > 0; i-- {
+		if versions[i].Source != versions[i-1].Source {
+			all = append(all, takeover{versions[i].Source, versions[i].offset, versions[i].recorded})
+		}
+	}
+	return all
+}
+
+func (l *layout) sourceType(column int, c coverage.Collation) *typing.SourceType {
+	if l.lacksSourceTypes() {
+		return nil
+	}
+	t := typing.SourceTypeOf(l.Engine, &l.Types[column], c.Nondeterministic)
+	switch {
+	case c.Zerofill:
+		return t.WithZerofill()
+	case c.Enum:
+		return t.AsEnum()
+	}
+	return t
+}
+
+// lacksSourceTypes reports whether an earlier release has stored the layout, which may be nil.
+func (l *layout) lacksSourceTypes() bool { return l != nil && len(l.Types) != len(l.Columns) }
+
+// paddedSuffix follows the name of a column in an index that ignores its trailing spaces. It becomes part of the index's
+// name, so after a rollback, an earlier release replaces the index like any other that the view does not declare.
+const paddedSuffix = " collate " + typing.PaddedCollation
+
+// indexes returns a view's declared indexes, followed by one on the table's key unless one of them starts with it. That is
+// not unique, because a snapshot may have yet to delete a row. names is the result of namesIn, and l may be nil.
+func (l *layout) indexes(declared [][]string, names []string) [][]string {
+	if l == nil {
+		return declared
+	}
+	var key []string
+	for _, name := range l.Key {
+		if i := slices.IndexFunc(l.Columns, func(c sourceColumn) bool { return c.Name == name }); i >= 0 {
+			key = append(key, names[i])
+		}
+	}
+	all := slices.Clone(declared)
+	startsWithKey := func(index []string) bool { return slices.Equal(index[:min(len(index), len(key))], key) }
+	if len(key) > 0 && !slices.ContainsFunc(declared, startsWithKey) {
+		all = append(all, key)
+	}
+	for i, index := range all {
+		all[i] = slices.Clone(index)
+		for j, name := range index {
+			if column := slices.Index(names, name); column >= 0 && l.sourceType(column, coverage.Collation{}).IsPadded() {
+				all[i][j] += paddedSuffix
+			}
+		}
+	}
+	return all
+}
+
+// indexedColumn splits an entry of an index in the table's definition into a column's name and a COLLATE clause.
+func (t *table) indexedColumn(entry string) (name, collate string) {
+	if slices.ContainsFunc(t.plan.columns, func(c Column) bool { return c.Name == entry }) {
+		return entry, ""
+	}
+	name = strings.TrimSuffix(entry, paddedSuffix)
+	return name, entry[len(name):]
 }

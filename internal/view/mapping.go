@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -24,169 +21,6 @@ const (
 	// valueOverhead approximates the memory of a value in addition to its text.
 	valueOverhead = 32
 )
-
-// plan is a compiled view. It is safe for concurrent use.
-type plan struct {
-	topic               string
-	withState, perEvent bool
-	schemas             event.SchemaView
-	types               [][]byte
-	eventVersions       map[string]uint32
-	// columns lists the built-in columns, then those that values computes, then _error.
-	columns  []Column
-	builtins int
-	values   []*expression
-	// expressions lists values, followed by those of the fields below that are not nil.
-	expressions          []*expression
-	where, split, delete *expression
-	deletesItems         bool // delete applies to each item
-	ofCapturedTable      bool // see readsRowEvents
-	mayUseInt64Text      bool // see table.lacksInt64Text
-
-	// The remaining fields are set only if the plan folds.
-	rules       []*rule
-	captured    bool
-	source      []sourceColumn // the columns of the captured table, which precede those of values
-	dates       []atomic.Int32 // the typing.Dates of each column in source
-	initial     []any          // the values that a new row starts from
-	columnNames []string
-	columnIndex map[string]int
-
-	// needsDateScan is set while dates does not cover the rows that an earlier release has written.
-	needsDateScan atomic.Bool
-}
-
-// expression is one of a view's expressions.
-type expression struct {
-	*filter.Value
-	name  string // the column or field, which is its key in _error
-	index int    // in plan.expressions
-	rowReferences
-	// mayStoreInt64 is set for a column without a type that may copy a value of a state.
-	mayStoreInt64     bool
-	hasInt64, hasText atomic.Bool // see Table.HasInt64
-}
-
-// languages holds the languages by whether they have state, and by whether they have item.
-var languages = sync.OnceValue(func() map[[2]bool]*filter.Language {
-	return map[[2]bool]*filter.Language{
-		{false, false}: filter.NewValues(false), {true, false}: filter.NewValues(true),
-		{false, true}: filter.NewRowValues(false), {true, true}: filter.NewRowValues(true),
-	}
-})
-
-// The parts of row events.
-var (
-	afterField = constantPath("data.after")
-	// unchangedFields lists the columns that a captured row omits although they have values.
-	unchangedFields = constantPath("data.unchanged")
-	columnText      = constantPath("metadata." + tabledef.MetadataColumnText)
-)
-
-// constantPath returns a function that compiles a valid expression once.
-func constantPath(text string) func() *filter.Value {
-	return sync.OnceValue(func() *filter.Value {
-		v, _ := languages()[[2]bool{}].Value(text, "columns")
-		return v
-	})
-}
-
-var (
-	builtinTypes = map[string]string{
-		"key": "text", "revision": "integer", "recorded": "timestamp", "type": "text", "offset": "integer", "item_index": "integer",
-	}
-	// impliedTypes has the kinds of values that SQLite could not tell from numbers and strings without a column type.
-	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
-)
-
-func compile(d *definition, schemas event.SchemaView) (p *plan, err error) {
-	v := &d.Spec
-	p = &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
-	p.eventVersions = v.EventVersions
-	for _, name := range v.BuiltinColumns() {
-		p.columns = append(p.columns, Column{name, builtinTypes[name]})
-	}
-	p.builtins = len(p.columns)
-	switch {
-	case len(v.Rules) > 0:
-		err = p.compileRules(v)
-	case v.Captured:
-		err = p.compileCaptured(v, d.Layout)
-	default:
-		err = p.compileExpressions(v)
-	}
-	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
-	p.ofCapturedTable = p.readsRowEvents()
-	p.mayUseInt64Text = anyMayUseInt64Text(p.expressions)
-	return p, err
-}
-
-// compileExpressions adds the columns and conditions of a view without rules.
-func (p *plan) compileExpressions(v *resource.View) (err error) {
-	whole := languages()[[2]bool{v.WithState, false}]
-	row := languages()[[2]bool{v.WithState, v.Split != ""}]
-	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
-		c := v.Columns[name]
-		x, err := p.add(row.Value, name, "columns."+name, c.Value)
-		if x == nil {
-			return errors.Join(err, fmt.Errorf("column %s has no valid expression", name))
-		}
-		if kind, _ := x.Kind(); c.Type == "" {
-			c.Type = impliedTypes[kind]
-		}
-		x.mayStoreInt64 = v.WithState && c.Type == "" && x.MayReturnInt64()
-		p.values = append(p.values, x)
-		p.columns = append(p.columns, Column{name, c.Type})
-	}
-	if p.where, err = p.add(whole.Condition, "where", "where", v.Where); err != nil {
-		return err
-	}
-	if p.split, err = p.add(whole.Value, "split", "split", v.Split); err != nil {
-		return err
-	}
-	p.delete, err = p.add(row.Condition, "delete", "delete", v.Delete)
-	if p.delete != nil {
-		_, needsItem := whole.Condition(string(v.Delete), "delete")
-		p.deletesItems = needsItem != nil
-	}
-	return err
-}
-
-// compiler compiles the expression in a field.
-type compiler func(text, field string) (*filter.Value, error)
-
-// add compiles an expression and adds it to p.expressions. It returns nil if the text is empty.
-func (p *plan) add(as compiler, name, field string, text resource.Expression) (*expression, error) {
-	if text == "" {
-		return nil, nil
-	}
-	value, err := as(string(text), field)
-	if err != nil {
-		return nil, err
-	}
-	x := &expression{Value: value, name: name, index: len(p.expressions), rowReferences: rowReferencesOf(value)}
-	p.expressions = append(p.expressions, x)
-	return x, nil
-}
-
-// indexColumns makes the columns so far accessible by name.
-func (p *plan) indexColumns() {
-	p.columnIndex = map[string]int{}
-	for i, c := range p.columns {
-		p.columnIndex[c.Name] = i
-		p.columnNames = append(p.columnNames, c.Name)
-	}
-}
-
-func toBytes(names []string) (all [][]byte) {
-	for _, name := range names {
-		all = append(all, []byte(name))
-	}
-	return all
-}
-
-// merges reports whether an event updates some columns of its stream's row, as opposed to replacing or adding rows.
-func (p *plan) merges() bool { return !p.withState && !p.perEvent && p.split == nil && !p.folds() }
 
 // record is an event that was read from the log.
 type record struct {
@@ -211,48 +45,8 @@ type change struct {
 	missing string
 }
 
-// presence records whether the fields that an expression reads have existed.
-type presence int
-
-const (
-	notEvaluated presence = iota
-	alwaysMissing
-	present
-)
-
-// observations holds what mapping events has revealed about the data.
-type observations struct {
-	// Fields is parallel to plan.expressions.
-	Fields []presence `json:"fields"`
-	// Unmatched counts the events that were skipped because where failed.
-	Unmatched uint64 `json:"unmatched"`
-	// HasUnknownVersion is set once an event has exceeded the view's event_versions.
-	HasUnknownVersion bool `json:"unknown_version,omitempty"`
-	stateOrigins
-}
-
-func (o *observations) add(more *observations) {
-	for i, p := range more.Fields {
-		if i == len(o.Fields) {
-			o.Fields = append(o.Fields, p)
-		}
-		o.Fields[i] = max(o.Fields[i], p)
-	}
-	o.Unmatched += more.Unmatched
-	o.HasUnknownVersion = o.HasUnknownVersion || more.HasUnknownVersion
-	o.merge(&more.stateOrigins)
-}
-
-// primaryKey returns the columns that identify a row.
-func (p *plan) primaryKey() []string {
-	switch {
-	case p.split != nil:
-		return []string{"key", "item_index"}
-	case p.perEvent:
-		return []string{"key", "offset"}
-	}
-	return []string{"key"}
-}
+// time returns the stored form of the change's recorded time.
+func (c *change) time() string { return sqlite.Timestamp(time.Unix(0, c.recorded)) }
 
 // mapper computes the changes of events. It is not safe for concurrent use.
 type mapper struct {
@@ -334,19 +128,6 @@ func (m *mapper) setEvent(r *record) {
 	if m.isUnknownVersion(&r.View) && m.isUnknownVersion(&m.view) {
 		m.HasUnknownVersion = true
 	}
-}
-
-// isUnknownVersion reports whether an event has a higher version than the expressions are written for.
-func (p *plan) isUnknownVersion(e *eventwire.View) bool {
-	if p.eventVersions == nil {
-		return false
-	}
-	highest, isLimited := p.eventVersions[string(e.Type)]
-	if !isLimited {
-		highest, isLimited = p.eventVersions[resource.OtherTypes]
-	}
-	version, _, _ := eventwire.ViewPayload(e.Event)
-	return isLimited && version > highest
 }
 
 // mapState sets c to the rows of the state after an event, or of the failure to compute that state.

@@ -20,11 +20,6 @@ func (t *Table) Notations(column int) sqlite.Notations {
 	return held
 }
 
-// isUntyped reports whether the definition of the view has a column, and declares no type for it.
-func (p *plan) isUntyped(column int) bool {
-	return p.builtins <= column && column < len(p.columns) && p.columns[column].Type == ""
-}
-
 // observeText records the notation of a column's text.
 func (t *table) observeText(column int, text string) {
 	if t.plan.isUntyped(column) {

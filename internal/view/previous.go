@@ -15,43 +15,12 @@ import (
 // events in memory, and emits a whole row for each. It keeps the values in their stored forms, so that the results do not
 // depend on where batches end.
 
-// folds reports whether rows depend on their previous values.
-func (p *plan) folds() bool { return p.rules != nil || p.captured }
-
 // needsRow reports whether the change of an event may depend on its stream's row.
 func (m *mapper) needsRow(r *record) bool {
 	if m.captured {
 		return needsCapturedRow(r)
 	}
 	return len(m.rulesFor(r)) > 0 || string(r.Type) == tabledef.ChangeRefused
-}
-
-// loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
-func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) error {
-	var keys []string
-	for _, e := range records {
-		_, known := to.rows[string(e.Key)]
-		if !known && to.needsRow(e) {
-			key := string(e.Key)
-			to.rows[key] = nil
-			keys = append(keys, key)
-		}
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	return r.writer.read(t, func(f *file) error {
-		sql := "select * from " + t.name() + " where key = ?"
-		for _, key := range keys {
-			if err := f.query(sql, to.addRow, key); err != nil {
-				return err
-			}
-			if to.bytes > budget {
-				return errBatchTooLarge
-			}
-		}
-		return nil
-	})
 }
 
 // addRow keeps the current row of a statement.

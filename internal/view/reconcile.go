@@ -1,10 +1,7 @@
 package view
 
 import (
-	"cmp"
 	"context"
-	"reflect"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -37,16 +34,6 @@ type reconciler struct {
 	// These channels wake the indexer and the dropper of the open file.
 	wakeIndexer, wakeDropper chan struct{}
 }
-
-// outcome is the result of the last reconciliation.
-type outcome struct {
-	request uint64 // the last request before it began
-	failure error
-	invalid map[string]error // the views whose definitions it could not compile
-}
-
-// errorOf returns why a view may lack its table, or nil.
-func (o *outcome) errorOf(view string) error { return cmp.Or(o.invalid[view], o.failure) }
 
 // request asks for a reconciliation. One has followed once outcome.request reaches the result.
 func (r *reconciler) request() uint64 {
@@ -136,52 +123,6 @@ func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) e
 		return err
 	}
 	return strays
-}
-
-// migrate makes the assigned tables the only ones, in one transaction.
-func (r *reconciler) migrate(all []assignment) error {
-	tables := make([]*table, len(all))
-	var changed []assignment
-	for i, a := range all {
-		tables[i] = a.t
-		if err := r.planIndexes(&a); err != nil {
-			return err
-		}
-		if a.isNew || a.changes(a.t) || !reflect.DeepEqual(a.def, a.t.def) {
-			changed = append(changed, a)
-		}
-	}
-	dropped := slices.DeleteFunc(slices.Clone(r.tables.all), func(t *table) bool { return slices.Contains(tables, t) })
-	if len(changed)+len(dropped) == 0 {
-		return nil
-	}
-	f := r.tables.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	c := f.newSchemaChange(r.o)
-	return r.tables.transact(f, func() error { return c.migrate(dropped, changed) }, func() {
-		for _, a := range changed {
-			if a.discards(a.t) {
-				f.dropped = append(f.dropped, a.t.erased("")...)
-				f.residue = true
-			}
-			a.t.def = a.def
-			a.t.builds = a.builds
-			a.t.outdated = without(a.t.outdated, a.removed)
-			a.t.changes++
-			clear(a.t.upserts)
-		}
-		for _, t := range dropped {
-			t.dropped = true
-			f.dropped = append(f.dropped, t.erased("")...)
-		}
-		f.residue = f.residue || len(dropped) > 0
-		f.discarded = slices.Concat(f.discarded, c.discarded)
-		r.tables.replace(f, tables)
-		r.scheduler.startNewTables()
-		signal(r.wakeIndexer)
-		signal(r.wakeDropper)
-	})
 }
 
 // resume installs the file of an earlier run, if there is a usable one, and deletes all others.

@@ -7,17 +7,12 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/entity/statebatch"
-	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
@@ -351,127 +346,30 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records [
 	return changes, nil
 }
 
-// batch is a sequence of whole commits.
-type batch struct {
-	records []record
-	bytes   int
-	commits int
-	end     position.Position
-	last    bool   // end is the end of the log
-	removal uint64 // the newest removal record that may have hidden some of its events
-}
-
-// add copies events out of a reader's buffer.
-func (b *batch) add(events [][]byte) error {
-	size := 0
-	for _, e := range events {
-		size += len(e)
-	}
-	arena := make([]byte, 0, size)
-	b.bytes, b.records = b.bytes+size, slices.Grow(b.records, len(events))
-	for _, e := range events {
-		arena = append(arena, e...)
-		b.records = append(b.records, record{encoded: arena[len(arena)-len(e) : len(arena) : len(arena)]})
-		r := &b.records[len(b.records)-1]
-		if err := eventwire.ViewRecorded(r.encoded, &r.View); err != nil {
-			return err
+// loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
+func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) error {
+	var keys []string
+	for _, e := range records {
+		_, known := to.rows[string(e.Key)]
+		if !known && to.needsRow(e) {
+			key := string(e.Key)
+			to.rows[key] = nil
+			keys = append(keys, key)
 		}
 	}
-	return nil
-}
-
-// read returns the batch after a cursor. The shared runner scans the end of the log, which is in memory, and other runners
-// use the index of their topic.
-func (r *runner) read(ctx context.Context, members []member, after cursor, end feed.Mark) (*batch, error) {
-	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(members[0].plan.topic), ReportEnd: true, Commits: true}
-	if r.shared {
-		topics := topicSet{}
-		for _, m := range members {
-			topics[m.plan.topic] = true
-		}
-		spec.Scope, spec.Shard, spec.Topic, spec.Where = event.ScopeAll, r.shard, nil, topics
+	if len(keys) == 0 {
+		return nil
 	}
-	spec.From = r.point(after)
-	b, err := r.readBatch(ctx, spec, end.Removal)
-	if errs.CodeOf(err) == errs.Trimmed && !r.shared {
-		// Every event that the table has read has expired, so the removals delete all its rows from this shard.
-		spec.From = event.Point{Kind: event.Start}
-		return r.readBatch(ctx, spec, end.Removal)
-	}
-	return b, err
-}
-
-// point returns the point at which a cursor is.
-func (r *runner) point(c cursor) event.Point {
-	if c.Offset == 0 {
-		return event.Point{Kind: event.Start}
-	}
-	return event.Point{Kind: event.AtPosition, Position: position.Position{Shard: r.shard, History: c.History, Offset: c.Offset}}
-}
-
-func (r *runner) readBatch(ctx context.Context, spec event.ReadSpec, removal uint64) (*batch, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	b := &batch{last: true}
-	for next, err := range logscan.Batches(ctx, r.readerSince(removal), spec) {
-		if err != nil {
-			return b, err
-		}
-		first := len(b.records)
-		if err := b.add(next.Events); err != nil {
-			return b, err
-		}
-		b.end = next.Position
-		i := first
-		for _, start := range next.Commits {
-			for b.records[i].Offset < start {
-				i++
+	return r.writer.read(t, func(f *file) error {
+		sql := "select * from " + t.name() + " where key = ?"
+		for _, key := range keys {
+			if err := f.query(sql, to.addRow, key); err != nil {
+				return err
 			}
-			if i >= r.limit {
-				b.records, b.end.Offset, b.last = b.records[:i], start-1, false
-				return b, nil
+			if to.bytes > budget {
+				return errBatchTooLarge
 			}
-			b.commits++
 		}
-		b.last = b.bytes < maxBatchBytes
-		if !b.last {
-			break
-		}
-	}
-	return b, nil
-}
-
-// readerSince starts reads on a replica that has applied the given removal. Otherwise, a removed event could enter a table
-// after its removal was processed.
-func (r *runner) readerSince(removal uint64) logscan.ReadFunc {
-	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
-		applied, _ := r.log.LastRemoval()
-		spec.Stale = applied >= removal && !r.isReplicaBehind(ctx)
-		return r.log.Read(ctx, spec)
-	}
-}
-
-// isReplicaBehind reports whether the local replica lacks events that the tables may have. A learner's node can change
-// from the leader to its own replica during a step, and would then recompute streams without their newest events.
-func (r *runner) isReplicaBehind(ctx context.Context) bool {
-	replica := r.o.Feed.Local(r.shard)
-	if replica == nil {
-		return false
-	}
-	end, _, err := replica.End(ctx, true)
-	return err != nil || end.Offset < r.mark.Offset
-}
-
-// topicSet is the predicate that selects the events of some topics.
-type topicSet map[string]bool
-
-func (s topicSet) Match(_ []byte, v *eventwire.View) (bool, error) { return s[string(v.Topic)], nil }
-
-// String returns the predicate as an expression, for a read from another node.
-func (s topicSet) String() string {
-	var quoted []string
-	for topic := range s {
-		quoted = append(quoted, strconv.Quote(topic))
-	}
-	return "topic in [" + strings.Join(quoted, ",") + "]"
+		return nil
+	})
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-
-	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
 // scheduler assigns each lane of one file to a runner. It is the runners' only access to the table set, apart from
@@ -148,35 +146,6 @@ func (s *scheduler) mayRetry(m member) (may bool) {
 		may = mayHaveFailed && m.stateSource(s.o.States).hasHandler
 	})
 	return may
-}
-
-// reportEnd records the end of the log that a lane has to reach. A runner calls it before its first read.
-func (s *scheduler) reportEnd(l *lane, end feed.Mark) {
-	s.tables.update(func() {
-		l.end = end.Offset
-		if !l.started { // the table never reads what has been removed already
-			l.started = true
-			l.wiped = end.Removal
-			l.history = end.History
-		}
-	})
-}
-
-// reportAttempt records the outcome of an attempt to advance a lane.
-func (s *scheduler) reportAttempt(l *lane, err error) {
-	if err != nil {
-		l.stall.Fail(err)
-	} else {
-		l.stall.Advance()
-	}
-	var begins bool
-	s.tables.update(func() {
-		begins = l.cause == nil && err != nil
-		l.cause = err
-	})
-	if begins { // the waiting queries can be forwarded now
-		s.tables.publish(func() {})
-	}
 }
 
 // reportForeign stops a table that was built from another history of a shard, and has it replaced.

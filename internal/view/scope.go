@@ -153,12 +153,6 @@ func (s startedViews) equal(other startedViews) bool {
 	return maps.Equal(s.defaults, other.defaults) && maps.Equal(s.idle, other.idle) && maps.Equal(s.otherTopic, other.otherTopic)
 }
 
-// CurrentCatalog is like Catalog, but does not lag behind this node's metadata in what the plain names refer to.
-func (s *Store) CurrentCatalog() *Catalog {
-	s.tables.updateStartedViews(s.o)
-	return s.Catalog()
-}
-
 // updateStartedViews replaces the catalog if the use of the started views has changed. It takes no lock unless a resource
 // or a handler has changed. The caller must not hold the lock.
 func (s *tableSet) updateStartedViews(o *Options) {

@@ -11,28 +11,11 @@ import (
 
 const (
 	tokenizerOption = "tokenize = " + sqlite.Tokenizer
-	// tokenizerSuffix is added to the identity of a file with its first full-text index. A release with another tokenizer
-	// could neither search nor delete its terms, and replaces the file.
-	tokenizerSuffix = " tokenizer " + sqlite.TokenizerVersion
-	markTokenizer   = `update "@file" set identity = replace(identity, '` + tokenizerSuffix + `', '') || '` + tokenizerSuffix + `'`
 )
 
 // FTS5's secure-delete misses two copies of a term. An unfinished merge keeps the pages of the inputs that it has
 // exhausted. And the table NAME_search_idx separates pages by a prefix of each page's first term, which may be the whole
 // term and outlives it. The layout is described at the top of SQLite's fts5_index.c.
-
-// clearSearch removes deleted terms from a table's full-text index, and from one that is being built.
-func (f *file) clearSearch(t *table) error {
-	f.mu.Lock()
-	names := t.searchTables()
-	f.mu.Unlock()
-	for _, search := range names {
-		if err := f.clearSearchTable(t, search); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // clearSearchTable clears the full-text table with a quoted name. It stops if that is dropped or renamed.
 func (f *file) clearSearchTable(t *table, search string) error {

@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
@@ -119,32 +120,20 @@ func (w searchWriter) update() error {
 	return w.f.exec(copyToSearch(w.rows, w.search, w.columns) + isChanged)
 }
 
-// indexChanges brings the full-text table up to date with the rows.
-func (t *table) indexChanges(f *file) error {
-	if len(t.def.Spec.Search) == 0 {
-		return nil
+// CreateSearch returns the statement that creates an empty full-text table with a quoted name.
+func CreateSearch(search string, columns []string) string {
+	declared := quoteAll(columns)
+	if !slices.Contains(columns, "key") {
+		declared += ", key unindexed"
 	}
-	x := searchIndex{t, t.def.Spec.Search}
-	changed := t.internal(" unindexed")
-	if err := x.writer(f, x.name(&t.def), changed).update(); err != nil {
-		return err
-	}
-	return f.exec("delete from " + changed)
+	return "create virtual table " + search + " using fts5(" + declared + ", " + tokenizerOption + ")"
 }
 
-// searchTables returns the quoted names of the table's full-text index and of one that is being built. The caller holds
-// file.mu.
-func (t *table) searchTables() (names []string) {
-	if t.dropped {
-		return nil
+// copyToSearch returns the statement that adds all rows to the full-text table.
+func copyToSearch(name, search string, columns []string) string {
+	list := "rowid, " + quoteAll(columns)
+	if !slices.Contains(columns, "key") {
+		list += ", key"
 	}
-	if _, search := t.names(&t.def); len(t.def.Spec.Search) > 0 {
-		names = append(names, search)
-	}
-	for _, b := range t.builds {
-		if _, isSearch := b.index.(searchIndex); isSearch {
-			names = append(names, b.hidden.internal(resource.SearchSuffix))
-		}
-	}
-	return names
+	return "insert into " + search + " (" + list + ") select " + list + " from " + name
 }

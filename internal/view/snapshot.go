@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -22,62 +21,6 @@ var (
 	errReplaced = errs.New(errs.Unavailable, "the file of the views was replaced during the query; retry")
 	errOverdue  = errs.New(errs.Unavailable, "the query was ended so that deleted data can leave the file of the views; retry")
 )
-
-// Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema, the planner's
-// statistics, the file or the use of started views change.
-type Catalog struct {
-	// Path is the database file, or "" if there are no views. A file that replaces another has a new name.
-	Path string
-	// Tables has the table of each view, by its stored name.
-	Tables map[string]*Table
-
-	started startedViews
-}
-
-// Table describes the table of a view.
-type Table struct {
-	// Name is the plain name, which statements and permissions use. Stored is the name in the file.
-	Name, Stored string
-	Topic        string
-	// Columns includes the built-in columns.
-	Columns []Column
-	Search  []string
-	Indexes [][]string
-	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
-	History, HistoryOf *Table
-
-	t      *table
-	layout *layout // nil unless the view is captured
-}
-
-// PrimaryKey returns the columns that identify a row.
-func (t *Table) PrimaryKey() []string {
-	if t.HistoryOf != nil {
-		return append(t.t.plan.primaryKey(), "_from")
-	}
-	return t.t.plan.primaryKey()
-}
-
-// Column is a column of a view. Its type is empty if the definition declares none.
-type Column struct{ Name, Type string }
-
-// Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.
-// It returns nil for all others.
-func (c *Catalog) Owner(physical string) *Table {
-	return ownerOf(physical, func(name string) *Table { return c.Tables[name] })
-}
-
-func ownerOf(name string, lookup func(name string) *Table) *Table {
-	name = strings.ToLower(name)
-	if t := lookup(name); t != nil {
-		return t
-	}
-	view, _ := resource.SearchedView(name)
-	if t := lookup(view); t != nil && len(t.Search) > 0 {
-		return t
-	}
-	return nil
-}
 
 // Catalog returns the current catalog.
 func (s *Store) Catalog() *Catalog { return s.tables.catalog.Load() }
@@ -411,24 +354,6 @@ func (s *Store) Resolve(
 	return cmp.Or(err, failed)
 }
 
-// defines reports whether a name, which may be qualified, is that of the view, its full-text table or one of its columns.
-func (d *definition) defines(name string) bool {
-	names := append(d.Spec.BuiltinColumns(), d.plainName())
-	if len(d.Spec.Search) > 0 {
-		names = append(names, d.plainName()+resource.SearchSuffix)
-	}
-	if d.Spec.History {
-		names = append(names, d.plainName()+resource.HistorySuffix)
-	}
-	for column := range d.Spec.Columns {
-		names = append(names, column)
-	}
-	unqualified := name[strings.LastIndexByte(name, '.')+1:]
-	return slices.ContainsFunc(names, func(known string) bool {
-		return strings.EqualFold(known, name) || strings.EqualFold(known, unqualified)
-	})
-}
-
 // Corrupted reports that a query could not read the file at path. It returns once that file has been replaced, or ctx is
 // done.
 func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
@@ -446,4 +371,24 @@ func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
 		signal(s.reconciler.wake)
 		return func() error { return errors.Join(cause, ctx.Err()) }
 	})
+}
+
+// waitKeyChange implements WaitChange for a query by key.
+func (n *Snapshot) waitKeyChange(ctx context.Context) error {
+	s := n.store
+	for {
+		var written, general <-chan struct{}
+		s.tables.inspect(func() { written, general = n.key.written, s.tables.watches.general })
+		if n.HasChanged() {
+			return nil
+		}
+		select {
+		case <-written:
+		case <-general:
+		case <-s.stopped:
+			return errClosed
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }

@@ -253,20 +253,3 @@ func isPermanent(err error) bool {
 	}
 	return false
 }
-
-// withoutData returns the cause of a temporary failure to compute a state. It omits the message, which may quote keys and
-// data.
-func (s stateSource) withoutData(err error) error {
-	e := errs.As(err)
-	reason := e.Details["reason"]
-	lacksHandler := errors.Is(err, errNoHandler) || reason == "no_handler" || reason == entity.ReasonNoFittingBuild
-	switch {
-	case lacksHandler && s.pinned:
-		return missingVersionError{version: *s.version, started: s.started}
-	case lacksHandler:
-		return errNoHandler
-	case reason == "":
-		reason = string(e.Code)
-	}
-	return errs.New(errs.Unavailable, "cannot get a state from the handler (%s); see gesta status and the handler's log", reason)
-}

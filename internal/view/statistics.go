@@ -2,16 +2,12 @@ package view
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -35,23 +31,6 @@ const (
 	// rareShare is the share of rows that SQLite expects to meet a condition in unlikely().
 	rareShare = 1.0 / 16
 )
-
-// indexCounts has, by the name of an index, the number of its entries, followed by the typical number of entries that
-// share each prefix of its columns.
-type indexCounts map[string][]int64
-
-// rows returns the number of rows in the table.
-func (c indexCounts) rows() (rows int64) {
-	for _, counts := range c {
-		rows = max(rows, counts[0])
-	}
-	return rows
-}
-
-func (c indexCounts) resembles(other indexCounts) bool {
-	isClose := func(a, b int64) bool { return float64(max(a, b)) <= maxDrift*float64(min(a, b)) }
-	return maps.EqualFunc(c, other, func(a, b []int64) bool { return slices.EqualFunc(a, b, isClose) })
-}
 
 // Nulls describes how many of a column's values are NULL. The planner has no such count, so statements get it as a hint.
 type Nulls byte
@@ -116,34 +95,6 @@ func (s *statistics) isDue(writes int64) bool {
 		threshold = s.counted.Indexes.rows() / 10
 	}
 	return !s.isCounted() || writes-s.counted.Writes > max(threshold, minPlannedRows/10)
-}
-
-// analyzer keeps the planner's statistics of one file up to date. Its state is in table.statistics.
-type analyzer struct {
-	logger  *slog.Logger
-	tables  *tableSet
-	readers *readers
-	file    *file
-}
-
-func (a analyzer) run(ctx context.Context) {
-	for retry.Sleep(ctx, statisticsInterval) == nil {
-		var tables []*table
-		a.tables.inspect(func() {
-			tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return !t.built() })
-		})
-		err := errors.Join(a.measureLegacyTables(ctx), a.scanLegacyDates(ctx))
-		for i := 0; i < len(tables) && err == nil; i++ {
-			err = a.countIfDue(ctx, tables[i])
-		}
-		if err == nil {
-			err = a.save(tables)
-		}
-		if err != nil && ctx.Err() == nil {
-			a.logger.Warn("cannot update the statistics of the views; retrying", "file", a.file.path, "error", err)
-			_ = retry.Sleep(ctx, statisticsRetryInterval)
-		}
-	}
 }
 
 func (a analyzer) countIfDue(ctx context.Context, t *table) error {
@@ -218,67 +169,6 @@ func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, err
 		return nil
 	})
 	return nulls, err
-}
-
-// count adds the counts of the indexes of the table with a quoted name.
-func (c indexCounts) count(conn *sqlite.Conn, table string, indexes []index) error {
-	for _, x := range indexes {
-		counts, err := countIndex(conn, table, x)
-		if err != nil {
-			return err
-		}
-		c[unquote(x.name)] = counts
-	}
-	return nil
-}
-
-func countIndex(conn *sqlite.Conn, table string, x index) ([]int64, error) {
-	columns := x.terms
-	entries := table + x.where()
-	sql := "select count(*) from " + entries
-	for i := range columns {
-		values := entries
-		if hasDuplicates := !x.unique || i < len(columns)-1; hasDuplicates {
-			values = "(select distinct " + strings.Join(columns[:i+1], ", ") + " from " + entries + ")"
-		}
-		sql += "; select count(*) from " + values
-	}
-	var counts []int64
-	err := conn.Query(sql, func(row *sqlite.Stmt) error {
-		counts = append(counts, row.Column(0).Int())
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	for i := 1; i < len(counts); i++ {
-		distinct := max(counts[i], minDistinct)
-		matches := (counts[0] + distinct/2) / distinct
-		if distinct < fewValues {
-			typical, err := typicalMatches(conn, entries, columns[:i])
-			if err != nil {
-				return nil, err
-			}
-			matches = min(matches, max(typical, counts[0]/fewValues))
-		}
-		counts[i] = max(min(matches, counts[i-1]), 1)
-	}
-	counts[0] = max(counts[0], minCountedRows)
-	if x.versioned { // an offset identifies a version
-		counts = append(counts, 1, 1, 1)
-	}
-	return counts, nil
-}
-
-// typicalMatches returns the geometric mean of the numbers of entries that share a value, or 0 if there is only one value.
-// A column such as a status is indexed for its rare values, for which the average would make the planner scan the table.
-func typicalMatches(conn *sqlite.Conn, entries string, columns []string) (matches int64, err error) {
-	groups := "select count(*) as n from " + entries + " group by " + strings.Join(columns, ", ")
-	err = conn.Query("select round(exp(avg(ln(n)))) from ("+groups+") having count(*) > 1", func(row *sqlite.Stmt) error {
-		matches = row.Column(0).Int()
-		return nil
-	})
-	return matches, err
 }
 
 // save writes the counts that have changed.

@@ -25,94 +25,6 @@ const (
 	stateStalled  = "stalled"
 )
 
-// cause returns why the table cannot advance, or nil. Like the following methods, it requires the read lock.
-func (t *table) cause() error {
-	for _, shard := range t.def.Topic.Shards {
-		if err := t.lanes[shard].cause; err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// mayLackRows reports whether a removal may have deleted rows that the table has yet to replace, either by recomputing
-// their streams or from newer events that it cannot apply.
-func (t *table) mayLackRows() bool {
-	for shard, l := range t.lanes {
-		if c := t.progress.Cursors[shard]; c.Dirty || c.Removal > 0 && l.cause != nil {
-			return true
-		}
-	}
-	return false
-}
-
-// fraction returns how much of the build is complete.
-func (t *table) fraction() float64 {
-	var done, total uint64
-	for shard, l := range t.lanes {
-		offset := t.progress.Cursors[shard].Offset
-		done, total = done+offset, total+max(l.end, offset)
-	}
-	return float64(done) / float64(max(total, 1))
-}
-
-// reason describes why the table is behind.
-func (t *table) reason() string {
-	if err := t.cause(); err != nil {
-		return err.Error()
-	}
-	if !t.built() {
-		return fmt.Sprintf("building, %d%%", int(100*t.fraction()))
-	}
-	for _, c := range t.progress.Cursors {
-		if c.Dirty {
-			return "recomputing the streams of deleted events"
-		}
-	}
-	if t.plan.withState {
-		return "it is behind the log, or waiting for a handler to compute states"
-	}
-	return "it is behind the log"
-}
-
-// warnings describes the problems with the table's data. They quote none of it.
-func (t *table) warnings() (all []notice.Notice) {
-	name, p := t.def.plainName(), &t.progress
-	if p.Errors > 0 {
-		count := fmt.Sprint(p.Errors) // clients recognize a repeated warning if only its numbers change
-		if p.Errors == maxCountedErrors {
-			count = "at least " + count
-		}
-		var ofStates string
-		if t.plan.withState {
-			ofStates = "; all values of an entity are NULL if it has an event that the view's build cannot read"
-		}
-		all = append(all, notice.New(notice.RowErrors,
-			"view %s: in %s of the rows, a value could not be computed or does not fit its type, so queries that filter or "+
-				"join on it may omit those rows; see the column _error%s%s", name, count, ofStates, unfitAdvice(p.UnfitColumns)))
-	}
-	if p.Unmatched > 0 {
-		all = append(all, notice.New(notice.SkippedEvents,
-			"view %s: where failed for %d of the events, which were skipped; correct the definition, or delete those events "+
-				"and run \"gesta views rebuild %[1]s\" to count again", name, p.Unmatched))
-	}
-	if p.HasUnknownVersion {
-		all = append(all, notice.New(notice.UnmigratedEvents,
-			"view %s has read a version of an event that its build does not declare, so rows may lack values; "+
-				"deploy a build that declares it", name))
-	}
-	if resource.IsStartedView(t.def.Name) { // the start has checked its fields, and an optional one may never have been set
-		return all
-	}
-	for i, x := range t.plan.expressions {
-		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
-			all = append(all, notice.New(notice.MissingField,
-				"view %s: %s reads a field that no retained event or state has (%.100s); check its spelling", name, x.Field(), x))
-		}
-	}
-	return all
-}
-
 // reporter describes the views for the health registry and the Views service.
 type reporter struct {
 	o       *Options
@@ -311,4 +223,32 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource, measured
 		m.Position = reached.String()
 	}
 	return m
+}
+
+// measureDeadline returns until when a listing waits for sizes. It leaves time for the other nodes to do the same.
+func measureDeadline(ctx context.Context) time.Time {
+	wait := measureWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	return time.Now().Add(wait)
+}
+
+// addUsage adds the size of a table to its status. It reads only the rows with errors.
+func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table, measuredBy time.Time) {
+	wait, cancel := context.WithDeadline(ctx, measuredBy)
+	defer cancel()
+	err := r.tables.await(wait, func() func() error {
+		p := &t.progress
+		if p.Base == nil {
+			return wait.Err
+		}
+		m.Rows = uint64(p.Base.Rows + p.Growth.Rows)
+		m.SizeBytes = uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes))
+		return nil
+	})
+	if err != nil {
+		m.Warnings = append(m.Warnings, "its rows and size are reported as 0 until this node has counted them")
+	}
+	m.ErrorRows = r.countErrors(ctx, t)
 }

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -128,4 +129,20 @@ func (s *tableSet) replace(f *file, tables []*table) {
 func (s *tableSet) renewCatalog() {
 	catalog := *s.catalog.Load()
 	s.catalog.Store(&catalog)
+}
+
+// outcome is the result of the last reconciliation.
+type outcome struct {
+	request uint64 // the last request before it began
+	failure error
+	invalid map[string]error // the views whose definitions it could not compile
+}
+
+// errorOf returns why a view may lack its table, or nil.
+func (o *outcome) errorOf(view string) error { return cmp.Or(o.invalid[view], o.failure) }
+
+// wakeAll closes a channel and replaces it.
+func wakeAll(c *chan struct{}) {
+	close(*c)
+	*c = make(chan struct{})
 }

@@ -1,11 +1,6 @@
 package view
 
-import (
-	"slices"
-	"strings"
-
-	"github.com/gesta-db/gesta/internal/view/sqlite"
-)
+import "slices"
 
 // A column without a type must be converted for a comparison with a key, which rules out some plans. That is unnecessary
 // for a text column: one that has never held a number.
@@ -54,27 +49,11 @@ func (t *table) loadTextColumns(f *file) (err error) {
 	return err
 }
 
-// findTextColumns scans a table that an earlier release has written, and saves the result.
-func (t *table) findTextColumns(f *file) ([]int, error) {
-	untyped := t.textColumns()
-	if len(untyped) == 0 {
-		return nil, nil
-	}
-	var tests []string
-	for _, i := range untyped {
-		tests = append(tests, "max(typeof("+sqlite.Quote(t.plan.columns[i].Name)+") not in ('text', 'null'))")
-	}
-	columns := []int{}
-	err := f.conn.Query("select "+strings.Join(tests, ", ")+" from "+t.name(), func(row *sqlite.Stmt) error {
-		for at, i := range untyped {
-			if row.Column(at).Int() == 0 {
-				columns = append(columns, i)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return columns, f.setProgress(t, "text_columns", columns)
+// HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state, and whether it has
+// held only numbers. Both change before the value is committed.
+func (t *Table) HasInt64(column int) (has, onlyNumbers bool) {
+	p := t.t.plan
+	i := column - p.builtins
+	has = 0 <= i && i < len(p.values) && p.values[i].hasInt64.Load()
+	return has, has && !p.values[i].hasText.Load()
 }

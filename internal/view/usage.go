@@ -2,12 +2,9 @@ package view
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -45,16 +42,6 @@ func (g *growth) add(other growth) {
 
 // emptySize estimates the size of a new table, which has a page for each of its b-trees.
 var emptySize = size{Bytes: 7 * pages.PageBytes}
-
-// usedBytes returns the size of the pages that are not free.
-func (f *file) usedBytes() (int64, error) {
-	all, err := f.integer("pragma page_count")
-	if err != nil {
-		return 0, err
-	}
-	free, err := f.integer("pragma freelist_count")
-	return (all - free) * pages.PageBytes, err
-}
 
 // writeRows calls write, updates the full-text index, and returns the effect on the table.
 func (t *table) writeRows(f *file, write func(*file) error) (g growth, err error) {
@@ -115,54 +102,12 @@ func (a analyzer) measure(conn *sqlite.Conn, t *table) error {
 	return f.setProgress(t, "base", base)
 }
 
-// measureLegacyTables measures the tables that an earlier release has written.
-func (a analyzer) measureLegacyTables(ctx context.Context) (err error) {
-	var tables []*table
-	a.tables.inspect(func() {
-		tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return t.progress.Base != nil })
-	})
-	for _, t := range tables {
-		measure := func(conn *sqlite.Conn) error { return a.measure(conn, t) }
-		err = errors.Join(err, a.readers.read(ctx, a.file, measure))
-		a.tables.publish(func() {}) // the status may be waiting
-	}
-	return err
-}
-
 // usage describes the rows of a table that have errors.
 type usage struct {
 	errors    uint64
 	errorKeys []string
 	changes   uint64    // table.changes at the time
 	expires   time.Time // it is reused until then, even if the table changes
-}
-
-// measureDeadline returns until when a listing waits for sizes. It leaves time for the other nodes to do the same.
-func measureDeadline(ctx context.Context) time.Time {
-	wait := measureWait
-	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2)
-	}
-	return time.Now().Add(wait)
-}
-
-// addUsage adds the size of a table to its status. It reads only the rows with errors.
-func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table, measuredBy time.Time) {
-	wait, cancel := context.WithDeadline(ctx, measuredBy)
-	defer cancel()
-	err := r.tables.await(wait, func() func() error {
-		p := &t.progress
-		if p.Base == nil {
-			return wait.Err
-		}
-		m.Rows = uint64(p.Base.Rows + p.Growth.Rows)
-		m.SizeBytes = uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes))
-		return nil
-	})
-	if err != nil {
-		m.Warnings = append(m.Warnings, "its rows and size are reported as 0 until this node has counted them")
-	}
-	m.ErrorRows = r.countErrors(ctx, t)
 }
 
 // countErrors returns the number of rows with errors, and updates table.usage. If they cannot be read, the number is at
@@ -203,4 +148,14 @@ func (u *usage) readErrors(conn *sqlite.Conn, table string) error {
 		u.errorKeys, err = readErrorKeys(conn, table)
 	}
 	return err
+}
+
+// readErrorKeys returns the first keys of a table's rows that have an error.
+func readErrorKeys(conn *sqlite.Conn, table string) (keys []string, err error) {
+	sql := "select distinct key from " + sqlite.Quote(table) + " where _error is not null order by key limit ?"
+	err = conn.Query(sql, func(row *sqlite.Stmt) error {
+		keys = append(keys, row.Column(0).Text())
+		return nil
+	}, maxErrorKeys)
+	return keys, err
 }

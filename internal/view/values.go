@@ -91,3 +91,15 @@ func parseReal(text string) (float64, bool) {
 	f, err := strconv.ParseFloat(text, 64)
 	return f, err == nil && !math.IsInf(f, 0) && !math.IsNaN(f) && !strings.ContainsAny(text, "xX_")
 }
+
+// Column is a column of a view. Its type is empty if the definition declares none.
+type Column struct{ Name, Type string }
+
+// DeclareColumns returns the definitions of columns for CREATE TABLE.
+func DeclareColumns(columns []Column) string {
+	var declared []string
+	for _, c := range columns {
+		declared = append(declared, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
+	}
+	return strings.Join(declared, ", ")
+}

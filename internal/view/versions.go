@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,69 +16,6 @@ import (
 // This file decides which state version each table uses, and which tables a view needs while handlers come and go. See
 // "State versions" in DESIGN.md. Every function that reads a table requires tableSet.mu.
 
-// stateOrigins records where a table's states have come from.
-type stateOrigins struct {
-	// Versions lists the versions of the states, in the order of their first use.
-	Versions []uint32 `json:"state_versions,omitempty"`
-	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
-	OldestState *uint32 `json:"oldest_state"`
-	// Inferred is set if that release has written rows or may have supplied states. Versions may then be incomplete, and
-	// the 64-bit integers of Protobuf states may be text.
-	Inferred bool `json:"inferred,omitempty"`
-	// Unmarked is set if a node of an earlier release may have supplied a state without marking its 64-bit integers.
-	Unmarked bool `json:"unmarked,omitempty"`
-	// Misdeclared is Deployment.Profiles from when a handler first returned a version that it does not declare, or 0.
-	// Versions has the declared one, because another build with the same handlers would get the same states.
-	Misdeclared uint64 `json:"misdeclared,omitempty"`
-
-	// The remaining fields describe a build from the events. StaleSnapshots is set if a fold has contradicted a snapshot.
-	StaleSnapshots bool `json:"stale_snapshots,omitempty"`
-	// ConvertedSnapshots is set instead if the contradiction comes from old_states, which is not a problem.
-	ConvertedSnapshots bool `json:"converted_snapshots,omitempty"`
-	// LackedHandler is set if a snapshot was used because no handler was attached, and LackedHistory if one was used
-	// because the handler could not fold the events.
-	LackedHandler bool `json:"lacked_handler,omitempty"`
-	LackedHistory bool `json:"lacked_history,omitempty"`
-}
-
-// snapshotsDiffer reports whether snapshots would yield other rows than the events.
-func (o *stateOrigins) snapshotsDiffer() bool { return o.StaleSnapshots || o.ConvertedSnapshots }
-
-func (o *stateOrigins) addVersion(version uint32) {
-	if slices.Contains(o.Versions, version) {
-		return
-	}
-	o.Versions = append(slices.Clip(o.Versions), version) // copies of the progress share the slice
-	oldest := slices.Min(o.Versions)
-	o.OldestState = &oldest
-}
-
-func (o *stateOrigins) merge(more *stateOrigins) {
-	for _, version := range more.Versions {
-		o.addVersion(version)
-	}
-	o.Inferred = o.Inferred || more.Inferred
-	o.Unmarked = o.Unmarked || more.Unmarked
-	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
-	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
-	o.ConvertedSnapshots = o.ConvertedSnapshots || more.ConvertedSnapshots
-	o.LackedHandler = o.LackedHandler || more.LackedHandler
-	o.LackedHistory = o.LackedHistory || more.LackedHistory
-}
-
-// inferVersions completes the progress of a table that release 32ad92ea has written. After a rollback, that release
-// also used the snapshots of higher versions, without recording that.
-func (t *table) inferVersions() {
-	p := &t.progress
-	if p.OldestState == nil || len(p.Versions) > 0 {
-		return
-	}
-	p.Inferred = true
-	oldest := *p.OldestState
-	p.addVersion(max(t.def.StateVersion, oldest))
-	p.addVersion(oldest)
-}
-
 // version returns the table's own state version.
 func (t *table) version() uint32 {
 	if len(t.progress.Versions) > 0 {
@@ -89,14 +25,6 @@ func (t *table) version() uint32 {
 }
 
 func (t *table) isMixed() bool { return len(t.progress.Versions) > 1 }
-
-// deployment describes the handlers of a view's topic, if the view has states.
-func (d *definition) deployment(states States) entity.Deployment {
-	if !d.Spec.WithState {
-		return entity.Deployment{}
-	}
-	return states.Deployment(d.Spec.Topic)
-}
 
 // preferredVersion returns t's version if it is attached, and otherwise the highest attached one. It returns nil if there
 // is none. t may be nil.
@@ -109,55 +37,6 @@ func preferredVersion(t *table, attached []uint32) *uint32 {
 		version = t.version()
 	}
 	return &version
-}
-
-// stateSource describes how a table obtains the states of one batch.
-type stateSource struct {
-	version    *uint32 // nil accepts any stored snapshot from minVersion on
-	minVersion uint32
-	profiles   uint64 // see entity.Deployment
-	pinned     bool
-	hasHandler bool // a handler writes the version
-	fromEvents bool
-	legacy     bool // see entity.Deployment.HasLegacyNodes
-	unmarked   bool // see entity.Deployment.HasUnmarkedStates
-	// started is set for a build's own view.
-	started bool
-}
-
-func (t *table) stateSource(states States) stateSource {
-	d := t.def.deployment(states)
-	attached := d.StateVersions
-	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
-	source.legacy = d.HasLegacyNodes
-	source.unmarked = d.HasUnmarkedStates
-	source.started = resource.IsStartedView(t.def.Name)
-	if source.pinned || t.def.Successor {
-		version := t.version()
-		source.version = &version
-	}
-	if source.version == nil && !t.built() { // a restart of the handlers must not fill it with outdated states
-		source.minVersion = t.def.StateVersion
-	}
-	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
-	// Commands derive new snapshots from the stale ones, so those would undo the rebuild.
-	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.snapshotsDiffer())
-	return source
-}
-
-// record adds the version of a state from this source to origins. It fails if a pinned table cannot use the state.
-func (s stateSource) record(version uint32, origins *stateOrigins) error {
-	if s.version != nil && version != *s.version {
-		if s.pinned {
-			return fmt.Errorf("a handler declares state version %d, but returns version %d; %s",
-				*s.version, version, misdeclaredRemedy)
-		}
-		origins.Misdeclared = s.profiles
-		version = *s.version
-	}
-	origins.addVersion(version)
-	origins.Inferred = s.legacy
-	return nil
 }
 
 const misdeclaredRemedy = "declare the version that it returns"

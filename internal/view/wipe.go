@@ -49,14 +49,6 @@ type wiper struct {
 	blockedSince time.Time
 }
 
-// wipeScope is what a wipe covers: everything that was deleted before it began.
-type wipeScope struct {
-	residue bool
-	drops   int // a prefix of file.dropped
-	purged  map[*lane]uint64
-	record  []wipedLane
-}
-
 func (w *wiper) run(ctx context.Context) {
 	w.erasures = loadDueErasures(w.o, w.file)
 	for ctx.Err() == nil {
@@ -68,9 +60,6 @@ func (w *wiper) run(ctx context.Context) {
 		_ = retry.Sleep(ctx, wipeInterval)
 	}
 }
-
-// isSearchCleared reports whether the table has had no removal since the last pass of clearSearch.
-func (p *progress) isSearchCleared() bool { return p.Cleared != nil && *p.Cleared == p.Removals }
 
 // findErasures sets file.erasureWaits, and returns the tables whose full-text indexes an erasure waits for.
 func (w *wiper) findErasures(ctx context.Context) (tables []*table) {
@@ -100,16 +89,6 @@ func (w *wiper) findErasures(ctx context.Context) (tables []*table) {
 		}
 	}
 	return tables
-}
-
-// clearedUpTo returns the last removal of a shard whose data has left the table's rows and its full-text index. The
-// caller holds tableSet.mu.
-func (t *table) clearedUpTo(shard uint32) uint64 {
-	l := t.lanes[shard]
-	if t.progress.isSearchCleared() || len(t.searchTables()) == 0 {
-		return max(l.wiped, l.cleared, t.progress.Cursors[shard].Purged)
-	}
-	return max(l.wiped, l.cleared)
 }
 
 // clearSearches clears the full-text indexes of tables. That reads them entirely, so it is followed by a pause.
@@ -186,34 +165,6 @@ func (w *wiper) wipe(ctx context.Context) error {
 	return nil
 }
 
-// begin returns the scope of the next wipe, or nil if none can be complete yet. A later deletion sets file.residue again.
-func (w *wiper) begin() (scope *wipeScope) {
-	f := w.file
-	w.tables.update(func() {
-		if len(f.discarded) > 0 || f.pages.Pending() > 0 || w.tables.file != f {
-			return
-		}
-		scope = &wipeScope{residue: f.residue, drops: len(f.dropped), purged: map[*lane]uint64{}}
-		f.residue = false
-		for _, t := range w.tables.all {
-			for _, shard := range t.shards {
-				l := t.lanes[shard]
-				if !l.started {
-					continue
-				}
-				record := wipedLane{Topic: t.plan.topic, Shard: shard, History: l.history}
-				if !t.foreign {
-					record.UpTo = t.clearedUpTo(shard)
-					record.Purged = t.progress.Cursors[shard].Purged
-					scope.purged[l] = record.UpTo
-				}
-				scope.record = append(scope.record, record)
-			}
-		}
-	})
-	return scope
-}
-
 // limitLog shortens a log that readers have kept from being reused.
 func (w *wiper) limitLog() error {
 	f := w.file
@@ -254,51 +205,4 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 		w.readers.interrupt(errOverdue)
 	}
 	return false, nil
-}
-
-// truncateLog waits up to checkpointWait for readers, and empties the write-ahead log. Unless that is urgent, it gives up
-// when a runner needs the writer. The caller holds f.mu.
-func (f *file) truncateLog(urgent bool) (err error) {
-	f.conn.SetBusyTimeout(yieldInterval)
-	defer f.conn.SetBusyTimeout(checkpointWait)
-	for range checkpointWait / yieldInterval {
-		err = f.conn.TruncateLog()
-		if !errors.Is(err, sqlite.ErrBusy) || (!urgent && f.hasWaitingRunners()) {
-			break
-		}
-	}
-	return err
-}
-
-// Erased reports which removals this node's files reflect.
-func (s *Store) Erased() (all []retention.ViewProgress) {
-	s.tables.inspect(func() {
-		if !s.dir.clean.Load() {
-			all = append(all, retention.ViewProgress{})
-		}
-		if f := s.tables.file; f != nil {
-			all = append(all, f.dropped...)
-		}
-		for _, t := range s.tables.all {
-			all = append(all, t.erased(t.def.Name)...)
-		}
-	})
-	return all
-}
-
-// erased reports which removals the table's pages reflect. view is empty if the table has been dropped. The caller holds
-// tableSet.mu.
-func (t *table) erased(view string) (all []retention.ViewProgress) {
-	for shard, l := range t.lanes {
-		if !l.started {
-			continue
-		}
-		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard, FromEvents: !t.plan.withState}
-		progress.History = t.progress.Cursors[shard].History
-		if !t.foreign { // the removals of another history are unrelated
-			progress.UpTo = l.wiped
-		}
-		all = append(all, progress)
-	}
-	return all
 }

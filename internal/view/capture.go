@@ -1,0 +1,129 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/notice"
+	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/feed"
+)
+
+// sourceOf returns the source that captures a table into a topic. name is the one that it had in the table's definition.
+func sourceOf(meta Meta, name, topic string) (resource.Resource, bool) {
+	if r, exists := meta.Resource(resource.KindSource, name); exists {
+		return r, true
+	}
+	all, _, _ := meta.Resources(resource.KindSource)
+	for _, r := range all {
+		if spec, err := r.Source(); err == nil && spec.Events == nil && spec.MayIngest(topic) {
+			return r, true
+		}
+	}
+	return resource.Resource{}, false
+}
+
+// caveat is why a captured view may differ from its table, or the zero value.
+type caveat struct {
+	text string
+	// unread is set if the runner has yet to find out.
+	unread bool
+}
+
+// sourceCaveat returns the caveat of the table at an offset. isEnd is set if that is known to be the end of the log.
+func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
+	l := t.newestLayout.Load()
+	if l == nil || t.coverage == nil {
+		return caveat{}
+	}
+	r, exists := sourceOf(meta, l.Source, t.plan.topic)
+	u := cmp.Or(t.coverage.CheckPresent(t.plan.topic, offset, isEnd), t.checkTakeover(l, offset))
+	if u == nil && !t.isExamined.Load() { // the runner of another table has read the records
+		u = &coverage.Uncovered{Span: coverage.Span{Reason: coveragelog.Unread}}
+	}
+	c := caveat{unread: u != nil && u.Reason == coveragelog.Unread}
+	switch {
+	case l.Caveat != "":
+		c.text = l.Caveat
+	case !exists:
+		c.text = fmt.Sprintf("source %s has been deleted", l.Source)
+	case r.Paused:
+		c.text = fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
+	case t.hasExpiredRows():
+		c.text = fmt.Sprintf("retention has deleted events of topic %s; use keep: newest instead of a limit, "+
+			"and run gesta sources resync %s", t.plan.topic, r.Name)
+	case u != nil:
+		u.Source = cmp.Or(u.Source, r.Name)
+		c.text = coveragelog.Explain(u, false)
+		return c
+	}
+	c.text = coveragelog.WithNearestTimes(c.text, u)
+	return c
+}
+
+// currentCaveat returns the caveat of the rows that the table has. marks holds what a query has waited for. The caller
+// holds the read lock.
+func (t *table) currentCaveat(meta Meta, marks map[uint32]feed.Mark) caveat {
+	if t.coverage == nil {
+		return caveat{}
+	}
+	shard := t.shards[0]
+	isEnd := marks[shard].History != 0 // the mark of Request.After has only an offset
+	return t.sourceCaveat(meta, t.progress.Cursors[shard].Offset, isEnd)
+}
+
+// differsFromTable returns the warning for a captured view.
+func differsFromTable(view, cause string) notice.Notice {
+	return notice.New(notice.ViewIncomplete, "view %s may differ from its table: %s", view, cause)
+}
+
+// hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
+func (t *table) hasExpiredRows() bool {
+	upTo := t.expiredUpTo.Load()
+	return upTo > 0 && !t.coverage.ResyncedAfter(t.plan.topic, upTo)
+}
+
+// cleanTakeover states that the table has no rows of a former source from the offset Since until the next takeover.
+type cleanTakeover struct {
+	Takeover uint64 `json:"takeover"`
+	Since    uint64 `json:"since"`
+}
+
+// isClean reports whether a takeover is known to have left no rows at an offset.
+func (t *table) isClean(o takeover, offset uint64) bool {
+	clean := t.cleanTakeover.Load()
+	return clean != nil && clean.Takeover == o.Offset && clean.Since <= offset
+}
+
+// checkTakeover returns a finding if the table has rows at an offset that an unrecorded takeover has left, or nil.
+func (t *table) checkTakeover(l *layout, offset uint64) *coverage.Uncovered {
+	if !t.hasForeignRows.Load() || len(l.Takeovers) == 0 || offset < l.Takeovers[0].Offset {
+		return nil
+	}
+	return &coverage.Uncovered{Span: coverage.Span{Reason: coverage.ForeignRows}}
+}
+
+// CheckPastColumns returns a warning for each captured column that a statement depends on, but that the table did not have
+// with its current type at an offset. reads reports whether the statement reads one of the view's columns.
+func (t *Table) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []notice.Notice) {
+	l := t.t.newestLayout.Load()
+	if l == nil {
+		return nil
+	}
+	for _, origin := range l.Origins {
+		if offset >= origin.Offset || !t.t.plan.dependsOn(origin.Name, reads) {
+			continue
+		}
+		change := "did not exist"
+		if origin.Retyped {
+			change = "had another type"
+		}
+		since := coveragelog.FormatTime(time.Unix(0, origin.Time))
+		cause := "column " + origin.Name + " " + change + " before " + since + "; omit it, or query a later time"
+		warnings = append(warnings, differsFromTable(cmp.Or(t.HistoryOf, t).Name, cause))
+	}
+	return warnings
+}

@@ -1,0 +1,63 @@
+package view
+
+import (
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema, the planner's
+// statistics, the file or the use of started views change.
+type Catalog struct {
+	// Path is the database file, or "" if there are no views. A file that replaces another has a new name.
+	Path string
+	// Tables has the table of each view, by its stored name.
+	Tables map[string]*Table
+
+	started startedViews
+}
+
+// Table describes the table of a view.
+type Table struct {
+	// Name is the plain name, which statements and permissions use. Stored is the name in the file.
+	Name, Stored string
+	Topic        string
+	// Columns includes the built-in columns.
+	Columns []Column
+	Search  []string
+	Indexes [][]string
+	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
+	History, HistoryOf *Table
+
+	t      *table
+	layout *layout // nil unless the view is captured
+}
+
+// PrimaryKey returns the columns that identify a row.
+func (t *Table) PrimaryKey() []string {
+	if t.HistoryOf != nil {
+		return append(t.t.plan.primaryKey(), "_from")
+	}
+	return t.t.plan.primaryKey()
+}
+
+// Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.
+// It returns nil for all others.
+func (c *Catalog) Owner(physical string) *Table {
+	return ownerOf(physical, func(name string) *Table { return c.Tables[name] })
+}
+
+func ownerOf(name string, lookup func(name string) *Table) *Table {
+	name = strings.ToLower(name)
+	if t := lookup(name); t != nil {
+		return t
+	}
+	view, _ := resource.SearchedView(name)
+	if t := lookup(view); t != nil && len(t.Search) > 0 {
+		return t
+	}
+	return nil
+}
+
+// IsBuilt reports whether the table has reached the end of every shard at least once.
+func (t *Table) IsBuilt() bool { return t.t.building.Load() == nil }

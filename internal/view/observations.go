@@ -1,0 +1,88 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+)
+
+// presence records whether the fields that an expression reads have existed.
+type presence int
+
+const (
+	notEvaluated presence = iota
+	alwaysMissing
+	present
+)
+
+// observations holds what mapping events has revealed about the data.
+type observations struct {
+	// Fields is parallel to plan.expressions.
+	Fields []presence `json:"fields"`
+	// Unmatched counts the events that were skipped because where failed.
+	Unmatched uint64 `json:"unmatched"`
+	// HasUnknownVersion is set once an event has exceeded the view's event_versions.
+	HasUnknownVersion bool `json:"unknown_version,omitempty"`
+	stateOrigins
+}
+
+func (o *observations) add(more *observations) {
+	for i, p := range more.Fields {
+		if i == len(o.Fields) {
+			o.Fields = append(o.Fields, p)
+		}
+		o.Fields[i] = max(o.Fields[i], p)
+	}
+	o.Unmatched += more.Unmatched
+	o.HasUnknownVersion = o.HasUnknownVersion || more.HasUnknownVersion
+	o.merge(&more.stateOrigins)
+}
+
+// stateOrigins records where a table's states have come from.
+type stateOrigins struct {
+	// Versions lists the versions of the states, in the order of their first use.
+	Versions []uint32 `json:"state_versions,omitempty"`
+	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
+	OldestState *uint32 `json:"oldest_state"`
+	// Inferred is set if that release has written rows or may have supplied states. Versions may then be incomplete, and
+	// the 64-bit integers of Protobuf states may be text.
+	Inferred bool `json:"inferred,omitempty"`
+	// Unmarked is set if a node of an earlier release may have supplied a state without marking its 64-bit integers.
+	Unmarked bool `json:"unmarked,omitempty"`
+	// Misdeclared is Deployment.Profiles from when a handler first returned a version that it does not declare, or 0.
+	// Versions has the declared one, because another build with the same handlers would get the same states.
+	Misdeclared uint64 `json:"misdeclared,omitempty"`
+
+	// The remaining fields describe a build from the events. StaleSnapshots is set if a fold has contradicted a snapshot.
+	StaleSnapshots bool `json:"stale_snapshots,omitempty"`
+	// ConvertedSnapshots is set instead if the contradiction comes from old_states, which is not a problem.
+	ConvertedSnapshots bool `json:"converted_snapshots,omitempty"`
+	// LackedHandler is set if a snapshot was used because no handler was attached, and LackedHistory if one was used
+	// because the handler could not fold the events.
+	LackedHandler bool `json:"lacked_handler,omitempty"`
+	LackedHistory bool `json:"lacked_history,omitempty"`
+}
+
+// snapshotsDiffer reports whether snapshots would yield other rows than the events.
+func (o *stateOrigins) snapshotsDiffer() bool { return o.StaleSnapshots || o.ConvertedSnapshots }
+
+func (o *stateOrigins) addVersion(version uint32) {
+	if slices.Contains(o.Versions, version) {
+		return
+	}
+	o.Versions = append(slices.Clip(o.Versions), version) // copies of the progress share the slice
+	oldest := slices.Min(o.Versions)
+	o.OldestState = &oldest
+}
+
+func (o *stateOrigins) merge(more *stateOrigins) {
+	for _, version := range more.Versions {
+		o.addVersion(version)
+	}
+	o.Inferred = o.Inferred || more.Inferred
+	o.Unmarked = o.Unmarked || more.Unmarked
+	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
+	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
+	o.ConvertedSnapshots = o.ConvertedSnapshots || more.ConvertedSnapshots
+	o.LackedHandler = o.LackedHandler || more.LackedHandler
+	o.LackedHistory = o.LackedHistory || more.LackedHistory
+}

@@ -1,0 +1,77 @@
+package view
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// stateSource describes how a table obtains the states of one batch.
+type stateSource struct {
+	version    *uint32 // nil accepts any stored snapshot from minVersion on
+	minVersion uint32
+	profiles   uint64 // see entity.Deployment
+	pinned     bool
+	hasHandler bool // a handler writes the version
+	fromEvents bool
+	legacy     bool // see entity.Deployment.HasLegacyNodes
+	unmarked   bool // see entity.Deployment.HasUnmarkedStates
+	// started is set for a build's own view.
+	started bool
+}
+
+func (t *table) stateSource(states States) stateSource {
+	d := t.def.deployment(states)
+	attached := d.StateVersions
+	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
+	source.legacy = d.HasLegacyNodes
+	source.unmarked = d.HasUnmarkedStates
+	source.started = resource.IsStartedView(t.def.Name)
+	if source.pinned || t.def.Successor {
+		version := t.version()
+		source.version = &version
+	}
+	if source.version == nil && !t.built() { // a restart of the handlers must not fill it with outdated states
+		source.minVersion = t.def.StateVersion
+	}
+	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
+	// Commands derive new snapshots from the stale ones, so those would undo the rebuild.
+	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.snapshotsDiffer())
+	return source
+}
+
+// record adds the version of a state from this source to origins. It fails if a pinned table cannot use the state.
+func (s stateSource) record(version uint32, origins *stateOrigins) error {
+	if s.version != nil && version != *s.version {
+		if s.pinned {
+			return fmt.Errorf("a handler declares state version %d, but returns version %d; %s",
+				*s.version, version, misdeclaredRemedy)
+		}
+		origins.Misdeclared = s.profiles
+		version = *s.version
+	}
+	origins.addVersion(version)
+	origins.Inferred = s.legacy
+	return nil
+}
+
+// withoutData returns the cause of a temporary failure to compute a state. It omits the message, which may quote keys and
+// data.
+func (s stateSource) withoutData(err error) error {
+	e := errs.As(err)
+	reason := e.Details["reason"]
+	lacksHandler := errors.Is(err, errNoHandler) || reason == "no_handler" || reason == entity.ReasonNoFittingBuild
+	switch {
+	case lacksHandler && s.pinned:
+		return missingVersionError{version: *s.version, started: s.started}
+	case lacksHandler:
+		return errNoHandler
+	case reason == "":
+		reason = string(e.Code)
+	}
+	return errs.New(errs.Unavailable, "cannot get a state from the handler (%s); see gesta status and the handler's log", reason)
+}

@@ -1,0 +1,29 @@
+package view
+
+import (
+	"bytes"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// isSameItem reports whether a computed row and a stored one differ only in their built-in columns.
+func (p *plan) isSameItem(row []any, stored *sqlite.Stmt) bool {
+	for i := p.builtins; i < len(row); i++ {
+		if !isStoredAs(row[i], stored.Column(i)) {
+			return false
+		}
+	}
+	return true
+}
+
+// isStoredAs reports whether a result of convert is identical to a stored value. A comparison in SQL would equate
+// values that queries can tell apart, such as the decimals 1.0 and 1.00.
+func isStoredAs(computed any, stored sqlite.Value) bool {
+	switch v := computed.(type) {
+	case bool:
+		return stored.Kind() == sqlite.Integer && (v && stored.Int() == 1 || !v && stored.Int() == 0)
+	case []byte:
+		return stored.Kind() == sqlite.Blob && bytes.Equal(v, stored.Bytes())
+	}
+	return computed == stored.Any()
+}
