@@ -6,42 +6,58 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
 // Tables with different runners are rarely at one offset while appends continue. A query that waits for that therefore
 // stops its tables at the offset of the foremost, until the others have arrived.
 
-// waiters holds the queries that wait for runners.
+// demand is what a query needs of its tables. Its methods require the read lock.
+type demand struct {
+	// tables lists the tables that the query reads, and marks has what they must reach, by shard.
+	tables []*table
+	marks  map[uint32]feed.Mark
+}
+
+// waiters holds the queries that wait for runners. The zero value is ready for use.
 type waiters struct {
 	lastWait atomic.Int64 // in Unix nanoseconds
 
 	mu      sync.Mutex
-	queries []*Snapshot // oldest first
+	queries []*demand // oldest first
 }
 
-func (w *waiters) add(n *Snapshot) {
+// add registers a query that has begun to wait. The demand must not change until Remove.
+func (w *waiters) add(d *demand) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.queries = append(w.queries, n)
+	w.queries = append(w.queries, d)
 }
 
-func (w *waiters) remove(n *Snapshot) {
+// remove undoes Add.
+func (w *waiters) remove(d *demand) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if i := slices.Index(w.queries, n); i >= 0 {
+	if i := slices.Index(w.queries, d); i >= 0 {
 		w.queries = slices.Delete(w.queries, i, i+1)
 	}
 }
 
-func (w *waiters) contains(matches func(*Snapshot) bool) bool {
+// hasQueryBefore reports whether a query waits for a table, and needs no removal of a shard after the given one.
+func (w *waiters) hasQueryBefore(t *table, shard uint32, removal uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.queries, matches)
+	return slices.ContainsFunc(w.queries, func(d *demand) bool {
+		mark, hasMark := d.marks[shard]
+		return hasMark && mark.Removal <= removal && slices.Contains(d.tables, t)
+	})
 }
 
 // recordWait records that a query waits for a table that is already built.
 func (w *waiters) recordWait() { w.lastWait.Store(time.Now().UnixNano()) }
 
+// waitedRecently reports whether RecordWait was called within the last second.
 func (w *waiters) waitedRecently() bool {
 	return time.Since(time.Unix(0, w.lastWait.Load())) < time.Second
 }
@@ -52,13 +68,13 @@ func (w *waiters) waitedRecently() bool {
 func (w *waiters) ceiling(t *table, shard uint32) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var oldest *Snapshot
-	for _, n := range w.queries {
-		if n.hasSeveralRunners() {
-			if oldest == nil && n.needsOnlyAlignment() {
-				oldest = n
+	var oldest *demand
+	for _, d := range w.queries {
+		if d.hasSeveralRunners() {
+			if oldest == nil && d.needsOnlyAlignment() {
+				oldest = d
 			}
-		} else if slices.Contains(n.tables, t) && t.progress.Cursors[shard].Offset < max(n.marks[shard].Offset, n.foremost(shard)) {
+		} else if slices.Contains(d.tables, t) && t.progress.Cursors[shard].Offset < max(d.marks[shard].Offset, d.foremost(shard)) {
 			return math.MaxUint64
 		}
 	}
@@ -69,18 +85,18 @@ func (w *waiters) ceiling(t *table, shard uint32) uint64 {
 }
 
 // foremost returns the highest offset of the query's tables in a shard.
-func (n *Snapshot) foremost(shard uint32) (offset uint64) {
-	for _, t := range n.tables {
+func (d *demand) foremost(shard uint32) (offset uint64) {
+	for _, t := range d.tables {
 		offset = max(offset, t.progress.Cursors[shard].Offset)
 	}
 	return offset
 }
 
 // hasSeveralRunners reports whether the query's tables advance separately in some shard.
-func (n *Snapshot) hasSeveralRunners() bool {
-	for _, t := range n.tables {
+func (d *demand) hasSeveralRunners() bool {
+	for _, t := range d.tables {
 		for shard, l := range t.lanes {
-			if slices.ContainsFunc(n.tables, func(other *table) bool { return other.lanes[shard] != nil && other.lanes[shard].runner != l.runner }) {
+			if slices.ContainsFunc(d.tables, func(other *table) bool { return other.lanes[shard] != nil && other.lanes[shard].runner != l.runner }) {
 				return true
 			}
 		}
@@ -89,10 +105,10 @@ func (n *Snapshot) hasSeveralRunners() bool {
 }
 
 // needsOnlyAlignment reports whether the query could begin if all its tables reached the foremost, and they are able to.
-func (n *Snapshot) needsOnlyAlignment() bool {
-	for _, t := range n.tables {
+func (d *demand) needsOnlyAlignment() bool {
+	for _, t := range d.tables {
 		for shard, l := range t.lanes {
-			if c := t.progress.Cursors[shard]; !c.Built || c.Dirty || l.cause != nil || t.dropped || n.foremost(shard) < n.marks[shard].Offset {
+			if c := t.progress.Cursors[shard]; !c.Built || c.Dirty || l.cause != nil || t.dropped || d.foremost(shard) < d.marks[shard].Offset {
 				return false
 			}
 		}
@@ -101,13 +117,13 @@ func (n *Snapshot) needsOnlyAlignment() bool {
 }
 
 // isAligned reports whether the query's tables are built, able to advance, and at one offset in each shard.
-func (n *Snapshot) isAligned() bool {
-	for _, t := range n.tables {
+func (d *demand) isAligned() bool {
+	for _, t := range d.tables {
 		if t.cause() != nil {
 			return false
 		}
 		for shard := range t.lanes {
-			if c := t.progress.Cursors[shard]; !c.Built || c.Offset != n.foremost(shard) {
+			if c := t.progress.Cursors[shard]; !c.Built || c.Offset != d.foremost(shard) {
 				return false
 			}
 		}

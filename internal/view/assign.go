@@ -4,7 +4,7 @@ import "github.com/gesta-db/gesta/internal/resource"
 
 // assign returns the tables that a view needs.
 func (r *reconciler) assign(view *resource.Resource) (all []assignment, err error) {
-	want, err := r.tables.definitionOf(r.o, view)
+	want, err := r.tables.definitionOf(view)
 	if err != nil {
 		return nil, err
 	}
@@ -14,7 +14,7 @@ func (r *reconciler) assign(view *resource.Resource) (all []assignment, err erro
 
 // assignRoles implements assign under the read lock.
 func (r *reconciler) assignRoles(want definition) (all []assignment, err error) {
-	chosen := r.tables.selectTables(r.o, &want)
+	chosen := r.tables.selectTables(&want)
 	serving := chosen.serving
 	current, err := r.assignTable(chosen.current, want, chosen.version, serving)
 	if err != nil {
@@ -62,7 +62,7 @@ func (r *reconciler) assignTable(t *table, want definition, version *uint32, ser
 	}
 	next.FromEvents = needsFold(&next, serving) && !r.o.States.Refolds() // a node that refolds uses no snapshots anyway
 	next.FoldID = want.deployment(r.o.States).FoldID
-	t, err := newTable(r.o, r.tables.file.lastID.Add(1), next)
+	t, err := r.writer.newTable(next)
 	if err != nil {
 		return assignment{}, err
 	}

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -50,11 +51,10 @@ type batchStep func() (more bool, err error)
 
 // batcher runs the jobs of one background goroutine in short transactions, between those of the runners.
 type batcher struct {
-	o       *Options
-	tables  *tableSet
-	waiters *waiters
-	file    *file
-	wake    chan struct{} // signaled when there may be a new job
+	o            *maintainOptions
+	file         *file
+	erasureWaits *atomic.Bool  // see wiper.erasureWaits
+	wake         chan struct{} // signaled when there may be a new job
 
 	pinnedSince time.Time // zero while readers pin less than Batching.PinnedBytes
 }
@@ -64,9 +64,7 @@ func (b *batcher) serve(ctx context.Context, failure string, work func(context.C
 	backoff := retry.Backoff{Min: time.Second, Max: 30 * time.Second}
 	for ctx.Err() == nil {
 		err := errs.Guard(func() error { return work(ctx) })
-		if isUnusable(err) {
-			b.file.damage.Store(&err)
-		}
+		b.file.noteError(err)
 		if err != nil && ctx.Err() == nil {
 			b.o.Logger.Error(failure, "file", b.file.path, "error", err)
 			_ = backoff.Wait(ctx)
@@ -82,7 +80,7 @@ func (b *batcher) serve(ctx context.Context, failure string, work func(context.C
 
 // repeat runs batches until a step reports that there is no more. Each calls begin for its step, because the schema may
 // have changed since the last.
-func (b *batcher) repeat(ctx context.Context, begin func() (batchStep, error)) error {
+func (b *batcher) repeat(ctx context.Context, begin func(*writeConn) (batchStep, error)) error {
 	for {
 		if err := b.awaitReaders(ctx); err != nil {
 			return err
@@ -93,36 +91,33 @@ func (b *batcher) repeat(ctx context.Context, begin func() (batchStep, error)) e
 			return err
 		}
 		pause := b.o.Batching.Pause
-		if b.waiters.waitedRecently() {
+		if b.o.Waiters.waitedRecently() {
 			pause += min(time.Since(began), batchTime)
 		}
 		if err := retry.Sleep(ctx, pause); err != nil || !more {
 			return err
 		}
-		if b.waiters.waitedRecently() {
+		if b.o.Waiters.waitedRecently() {
 			b.file.checkpointAbove(busyCheckpointBytes)
 		}
 	}
 }
 
-func (b *batcher) runBatch(begin func() (batchStep, error)) (more bool, err error) {
-	f := b.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	err = f.transact(func() error {
-		step, err := begin()
+func (b *batcher) runBatch(begin func(*writeConn) (batchStep, error)) (more bool, err error) {
+	err = b.file.transact(func(db *writeConn) error {
+		step, err := begin(db)
 		if err != nil {
 			return err
 		}
 		deadline := time.Now().Add(batchTime)
 		for range stepsPerBatch {
 			more, err = step()
-			if err != nil || !more || f.hasWaitingRunners() || time.Now().After(deadline) {
+			if err != nil || !more || b.file.hasWaitingRunners() || time.Now().After(deadline) {
 				break
 			}
 		}
 		return err
-	}, f.commit)
+	})
 	return more, err
 }
 
@@ -132,7 +127,7 @@ func (b *batcher) awaitReaders(ctx context.Context) error {
 		if b.pinnedSince.IsZero() {
 			b.pinnedSince = time.Now()
 		}
-		if b.file.erasureWaits.Load() || time.Since(b.pinnedSince) >= maxPinnedWait {
+		if b.erasureWaits.Load() || time.Since(b.pinnedSince) >= maxPinnedWait {
 			return nil
 		}
 		if err := retry.Sleep(ctx, wipeInterval); err != nil {

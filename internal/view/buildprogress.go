@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// IsBuilt and BuildNotes take no lock, because each commit of a build holds the write lock for long.
+// These methods take no lock, because each commit of a build holds the write lock for long.
 
 // LacksTable reports whether a view that defines a table or column has no table in a catalog.
 func (s *Store) LacksTable(c *Catalog, name string) bool {
@@ -28,9 +28,9 @@ func (s *Store) BuildNotes() []string {
 	catalog := s.Catalog()
 	views, progress := 0, 0.0
 	for _, t := range catalog.Tables {
-		if fraction := t.t.building.Load(); fraction != nil && t.HistoryOf == nil && !catalog.IsIdle(t.Stored) {
+		if fraction, isBuilding := t.t.buildProgress(); isBuilding && t.HistoryOf == nil && !catalog.IsIdle(t.Stored) {
 			views++
-			progress += *fraction
+			progress += fraction
 		}
 	}
 	if views == 0 {

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/notice"
@@ -12,8 +13,28 @@ import (
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
-// sourceOf returns the source that captures a table into a topic. name is the one that it had in the table's definition.
-func sourceOf(meta Meta, name, topic string) (resource.Resource, bool) {
+// captureState holds what the runner of a captured view has found out about the source's table, so that a query of the
+// present is checked in memory.
+type captureState struct {
+	// coverage is that of the shard to which the source writes. It is nil for other views, and never changes.
+	coverage *coveragelog.Shard
+	// newestLayout is what the runner has last read about the source's table.
+	newestLayout atomic.Pointer[layout]
+	// expiredUpTo is the highest offset that the topic has lost to a retention limit, or 0.
+	expiredUpTo atomic.Uint64
+	// hasForeignRows is set if the table has rows that a source of another name has left.
+	hasForeignRows atomic.Bool
+	// isExamined is set once a runner has determined ExpiredUpTo and HasForeignRows, which are not stored.
+	isExamined atomic.Bool
+	// cleanTakeover is the newest value for Cursor.CleanTakeover, or nil.
+	cleanTakeover atomic.Pointer[cleanTakeover]
+	// isCaptured is set once a query has found that the table has all rows of an unrecorded initial snapshot.
+	isCaptured atomic.Bool
+}
+
+// sourceOf returns the source that captures the table of a layout. It needs no lock.
+func (t *table) sourceOf(l *layout) (resource.Resource, bool) {
+	meta, name, topic := t.o.Meta, l.Source, t.plan.topic
 	if r, exists := meta.Resource(resource.KindSource, name); exists {
 		return r, true
 	}
@@ -34,14 +55,14 @@ type caveat struct {
 }
 
 // sourceCaveat returns the caveat of the table at an offset. isEnd is set if that is known to be the end of the log.
-func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
-	l := t.newestLayout.Load()
-	if l == nil || t.coverage == nil {
+func (t *table) sourceCaveat(offset uint64, isEnd bool) caveat {
+	l := t.capture.newestLayout.Load()
+	if l == nil || t.capture.coverage == nil {
 		return caveat{}
 	}
-	r, exists := sourceOf(meta, l.Source, t.plan.topic)
-	u := cmp.Or(t.coverage.CheckPresent(t.plan.topic, offset, isEnd), t.checkTakeover(l, offset))
-	if u == nil && !t.isExamined.Load() { // the runner of another table has read the records
+	r, exists := t.sourceOf(l)
+	u := cmp.Or(t.capture.coverage.CheckPresent(t.plan.topic, offset, isEnd), t.checkTakeover(l, offset))
+	if u == nil && !t.capture.isExamined.Load() { // the runner of another table has read the records
 		u = &coverage.Uncovered{Span: coverage.Span{Reason: coveragelog.Unread}}
 	}
 	c := caveat{unread: u != nil && u.Reason == coveragelog.Unread}
@@ -66,13 +87,13 @@ func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
 
 // currentCaveat returns the caveat of the rows that the table has. marks holds what a query has waited for. The caller
 // holds the read lock.
-func (t *table) currentCaveat(meta Meta, marks map[uint32]feed.Mark) caveat {
-	if t.coverage == nil {
+func (t *table) currentCaveat(marks map[uint32]feed.Mark) caveat {
+	if t.capture.coverage == nil {
 		return caveat{}
 	}
 	shard := t.shards[0]
 	isEnd := marks[shard].History != 0 // the mark of Request.After has only an offset
-	return t.sourceCaveat(meta, t.progress.Cursors[shard].Offset, isEnd)
+	return t.sourceCaveat(t.progress.Cursors[shard].Offset, isEnd)
 }
 
 // differsFromTable returns the warning for a captured view.
@@ -82,8 +103,8 @@ func differsFromTable(view, cause string) notice.Notice {
 
 // hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
 func (t *table) hasExpiredRows() bool {
-	upTo := t.expiredUpTo.Load()
-	return upTo > 0 && !t.coverage.ResyncedAfter(t.plan.topic, upTo)
+	upTo := t.capture.expiredUpTo.Load()
+	return upTo > 0 && !t.capture.coverage.ResyncedAfter(t.plan.topic, upTo)
 }
 
 // cleanTakeover states that the table has no rows of a former source from the offset Since until the next takeover.
@@ -93,14 +114,14 @@ type cleanTakeover struct {
 }
 
 // isClean reports whether a takeover is known to have left no rows at an offset.
-func (t *table) isClean(o takeover, offset uint64) bool {
-	clean := t.cleanTakeover.Load()
+func (c *captureState) isClean(o takeover, offset uint64) bool {
+	clean := c.cleanTakeover.Load()
 	return clean != nil && clean.Takeover == o.Offset && clean.Since <= offset
 }
 
 // checkTakeover returns a finding if the table has rows at an offset that an unrecorded takeover has left, or nil.
 func (t *table) checkTakeover(l *layout, offset uint64) *coverage.Uncovered {
-	if !t.hasForeignRows.Load() || len(l.Takeovers) == 0 || offset < l.Takeovers[0].Offset {
+	if !t.capture.hasForeignRows.Load() || len(l.Takeovers) == 0 || offset < l.Takeovers[0].Offset {
 		return nil
 	}
 	return &coverage.Uncovered{Span: coverage.Span{Reason: coverage.ForeignRows}}
@@ -109,7 +130,7 @@ func (t *table) checkTakeover(l *layout, offset uint64) *coverage.Uncovered {
 // CheckPastColumns returns a warning for each captured column that a statement depends on, but that the table did not have
 // with its current type at an offset. reads reports whether the statement reads one of the view's columns.
 func (t *Table) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []notice.Notice) {
-	l := t.t.newestLayout.Load()
+	l := t.t.capture.newestLayout.Load()
 	if l == nil {
 		return nil
 	}

@@ -36,7 +36,7 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	spec := resource.View{Captured: true, Columns: map[string]resource.ViewColumn{"both": {Value: "data.after.b + data.after.Key"}}}
-	p, err := compile(&definition{Spec: spec, Layout: l}, storedEvents{})
+	p, err := compile(&spec, l, storedEvents{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,11 +58,11 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		{24, "Patched", `{}`, "[8 6 7 9 87]", true},
 	} {
 		e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: c.typ, Data: []byte(c.data)})
-		var b batch
-		if err := b.add([][]byte{eventwire.AppendRecorded(nil, e, c.offset, c.offset, []byte("t"), []byte("1"), 0)}); err != nil {
+		r := &record{encoded: eventwire.AppendRecorded(nil, e, c.offset, c.offset, []byte("t"), []byte("1"), 0)}
+		if err := eventwire.ViewRecorded(r.encoded, &r.View); err != nil {
 			t.Fatal(err)
 		}
-		change, _ := m.mapEvent(&b.records[0])
+		change, _ := m.mapEvent(r)
 		row := change.rows[0]
 		last := len(row) - 1
 		if got := fmt.Sprint(row[p.builtins:last]); got != c.want || (row[last] != nil) != c.fails {
@@ -80,15 +80,14 @@ func TestDatesStayUnknownUntilScanned(t *testing.T) {
 	}
 	var stored []typing.Dates
 	for start := range 2 {
-		p, err := compile(&definition{Spec: resource.View{Captured: true}, Layout: l}, storedEvents{})
+		p, err := compile(&resource.View{Captured: true}, l, storedEvents{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		loaded := &table{plan: p, progress: progress{Dates: stored}}
-		loaded.loadDates()
+		p.restoreDates(stored)
 		p.observeDates(0, "infinity")
 		stored = p.heldDates()
-		if !p.needsDateScan.Load() || !slices.Equal(stored, []typing.Dates{typing.UnknownDates}) {
+		if !p.needsDateScan() || !slices.Equal(stored, []typing.Dates{typing.UnknownDates}) {
 			t.Errorf("start %d: got the dates %v, want unknown ones and a pending scan", start, stored)
 		}
 	}

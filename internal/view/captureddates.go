@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
@@ -29,9 +30,9 @@ func (p *plan) observeDates(column int, text string) {
 	}
 }
 
-// heldDates returns the value of progress.Dates.
+// heldDates returns the kinds of dates that each column of Source has held. They change before a value is committed.
 func (p *plan) heldDates() []typing.Dates {
-	if p.needsDateScan.Load() {
+	if p.hasUnscannedDates.Load() {
 		return slices.Repeat([]typing.Dates{typing.UnknownDates}, len(p.dates))
 	}
 	kinds := make([]typing.Dates, len(p.dates))
@@ -41,17 +42,36 @@ func (p *plan) heldDates() []typing.Dates {
 	return kinds
 }
 
-// loadDates restores plan.dates from the table's progress, or leaves that to scanLegacyDates.
-func (t *table) loadDates() {
-	p, stored := t.plan, t.progress.Dates
+// restoreDates restores what HeldDates has returned, which is nil for a table of an earlier release.
+func (p *plan) restoreDates(stored []typing.Dates) {
 	if len(stored) != len(p.dates) || slices.Contains(stored, typing.UnknownDates) {
-		p.needsDateScan.Store(len(p.dateColumns()) > 0)
+		p.hasUnscannedDates.Store(len(p.dateColumns()) > 0)
 		return
 	}
 	for i, kind := range stored {
 		p.dates[i].Store(int32(kind))
 	}
 }
+
+// needsDateScan reports whether the stored rows must be passed to a DateScan.
+func (p *plan) needsDateScan() bool { return p.hasUnscannedDates.Load() }
+
+// dateScan returns the names of the columns that may have dates, and a function that observes a row of those columns.
+func (p *plan) dateScan() (names []string, observe func(*sqlite.Stmt) error) {
+	columns := p.dateColumns()
+	for _, i := range columns {
+		names = append(names, p.columns[p.builtins+i].Name)
+	}
+	return names, func(row *sqlite.Stmt) error {
+		for at, i := range columns {
+			p.observeDates(i, string(row.Column(at).Bytes()))
+		}
+		return nil
+	}
+}
+
+// endDateScan records that a DateScan has observed all rows.
+func (p *plan) endDateScan() { p.hasUnscannedDates.Store(false) }
 
 // dateColumns returns the indexes of the columns in plan.source that may have dates.
 func (p *plan) dateColumns() (columns []int) {

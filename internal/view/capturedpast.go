@@ -19,13 +19,13 @@ import (
 // It refuses a point before the end of the initial snapshot. The caller has a snapshot of the view for that point.
 func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragelog.Point) ([]notice.Notice, error) {
 	t := view.t
-	l := t.newestLayout.Load()
-	if l == nil || t.coverage == nil {
+	l := t.capture.newestLayout.Load()
+	if l == nil || t.capture.coverage == nil {
 		return nil, nil
 	}
-	u, err := t.coverage.CheckCapture(ctx, t.plan.topic, at)
+	u, err := t.capture.coverage.CheckCapture(ctx, t.plan.topic, at)
 	if err == nil && u == nil {
-		u, err = t.checkPastTakeover(ctx, l, at.Position)
+		u, err = checkPastTakeover(ctx, t, l, at.Position)
 	}
 	switch {
 	case err != nil:
@@ -66,8 +66,8 @@ func errBeforeSnapshot(view string, end time.Time) error {
 func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *Table, offset uint64) (err error) {
 	t := view.t
 	var running string
-	if !t.isCaptured.Load() {
-		running, err = t.sourceWithPendingSnapshot(ctx, s.o)
+	if !t.capture.isCaptured.Load() {
+		running, err = s.sourceWithPendingSnapshot(ctx, t)
 		if err != nil {
 			return err
 		}
@@ -81,11 +81,11 @@ func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *Table, offset
 		n.Release()
 	}
 	var known fallback.InitialSnapshot
-	s.tables.inspect(func() { known = t.progress.Cursors[t.shards[0]].Initial })
+	s.tables.inspect(func() { known = t.cursorIn(t.shards[0]).Initial })
 	if running != "" && !known.Superseded {
 		return errSnapshotRunning(view.Name, running)
 	}
-	t.isCaptured.Store(true)
+	t.capture.isCaptured.Store(true)
 	switch {
 	case offset >= known.End:
 		return nil
@@ -96,12 +96,12 @@ func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *Table, offset
 }
 
 // sourceWithPendingSnapshot returns the name of the table's source if that has yet to complete a snapshot of it, or "".
-func (t *table) sourceWithPendingSnapshot(ctx context.Context, o *Options) (string, error) {
-	capturing, exists := sourceOf(o.Meta, t.newestLayout.Load().Source, t.plan.topic)
+func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *table) (string, error) {
+	capturing, exists := t.sourceOf(t.capture.newestLayout.Load())
 	if !exists {
 		return "", nil
 	}
-	log, err := o.Router.Shard(t.shards[0])
+	log, err := s.o.Router.Shard(t.shards[0])
 	if err != nil {
 		return "", err
 	}
@@ -116,19 +116,19 @@ func (t *table) sourceWithPendingSnapshot(ctx context.Context, o *Options) (stri
 	return capturing.Name, nil
 }
 
-// checkPastTakeover is like checkTakeover, but also finds the rows that have been replaced or deleted since.
-func (t *table) checkPastTakeover(ctx context.Context, l *layout, at position.Position) (*coverage.Uncovered, error) {
+// checkPastTakeover returns a finding if the table had rows at a position that an unrecorded takeover had left, or nil.
+func checkPastTakeover(ctx context.Context, t *table, l *layout, at position.Position) (*coverage.Uncovered, error) {
 	i := slices.IndexFunc(l.Takeovers, func(o takeover) bool { return o.Offset <= at.Offset })
-	if i < 0 || t.isClean(l.Takeovers[i], at.Offset) {
+	if i < 0 || t.capture.isClean(l.Takeovers[i], at.Offset) {
 		return nil, nil
 	}
 	last := l.Takeovers[i]
-	isRecorded, err := t.coverage.WasRecording(ctx, t.plan.topic, last.Source, last.Time)
+	isRecorded, err := t.capture.coverage.WasRecording(ctx, t.plan.topic, last.Source, last.Time)
 	if err != nil || isRecorded {
 		return nil, err
 	}
 	search := fallback.ForeignRow{Topic: t.plan.topic, Source: last.Source, Takeover: last.Offset}
-	found, err := t.coverage.HadForeignRows(ctx, search, at)
+	found, err := t.capture.coverage.HadForeignRows(ctx, search, at)
 	if err != nil || !found {
 		return nil, err
 	}

@@ -44,12 +44,15 @@ func (f *file) adoptPages(ctx context.Context, logger *slog.Logger) {
 	logger.Info("added checksums to the file of the views", "file", f.path)
 }
 
+// hasPendingPages reports whether adoptPages has yet to clear some pages.
+func (f *file) hasPendingPages() bool { return f.pages.Pending() > 0 }
+
 // reportUnusable logs why a file is being replaced. Corruption also becomes a problem.
 func (d *directory) reportUnusable(path string, cause error) {
-	d.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", cause)
+	d.logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", cause)
 	if errors.Is(cause, sqlite.ErrCorrupt) {
 		d.corruption.Store(&health.Problem{
-			Code: health.ViewCorrupt, Subject: d.o.Node, Since: time.Now(),
+			Code: health.ViewCorrupt, Subject: d.node, Since: time.Now(),
 			Cause: "the file of the views was discarded, and a rebuild from the log was started: " + cause.Error(),
 		})
 	}

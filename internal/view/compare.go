@@ -38,7 +38,7 @@ type comparer struct {
 }
 
 func (m *comparer) isCurrent(c *comparison) bool {
-	return c != nil && c.catalog == m.tables.catalog.Load() && c.version == m.o.Meta.ResourceVersion()
+	return c != nil && c.catalog == m.tables.catalog() && c.version == m.o.Meta.ResourceVersion()
 }
 
 // compare returns the current comparison. It parses resources only after a change. The caller must not hold
@@ -60,14 +60,14 @@ func (m *comparer) compare(strict bool) *comparison {
 	views, version, _ := m.o.Meta.Resources(resource.KindView)
 	wanted := map[string]definition{}
 	for i := range views {
-		d, _ := m.tables.definitionOf(m.o, &views[i]) // no table equals the result of a failure
+		d, _ := m.tables.definitionOf(&views[i]) // no table equals the result of a failure
 		d.Resource = views[i].ID
 		wanted[views[i].Name] = d
 	}
 	c := &comparison{version: version, differences: map[*table]difference{}}
 	m.tables.inspect(func() {
-		c.catalog = m.tables.catalog.Load()
-		for _, t := range m.tables.all {
+		c.catalog = m.tables.catalog()
+		for _, t := range m.tables.list() {
 			if d := differenceOf(t.def, wanted[t.def.Name]); t.def.Serving && d != unchanged {
 				c.differences[t] = d
 			}

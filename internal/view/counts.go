@@ -8,6 +8,17 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
+const (
+	// minCountedRows is the size that a smaller table is assumed to have, because it can grow quickly.
+	minCountedRows = 16
+	// minDistinct is the number of values that a column is assumed to have at least.
+	minDistinct = 3
+	// fewValues is the number of values below which a column's rare values count more than its common ones.
+	fewValues = 50
+	// maxDrift is the factor by which a count may change before it is saved again, which recompiles all statements.
+	maxDrift = 1.25
+)
+
 // indexCounts has, by the name of an index, the number of its entries, followed by the typical number of entries that
 // share each prefix of its columns.
 type indexCounts map[string][]int64
@@ -20,24 +31,38 @@ func (c indexCounts) rows() (rows int64) {
 	return rows
 }
 
+// resembles reports whether the counts are so close to others that saving them is not worthwhile.
 func (c indexCounts) resembles(other indexCounts) bool {
 	isClose := func(a, b int64) bool { return float64(max(a, b)) <= maxDrift*float64(min(a, b)) }
 	return maps.EqualFunc(c, other, func(a, b []int64) bool { return slices.EqualFunc(a, b, isClose) })
 }
 
-// count adds the counts of the indexes of the table with a quoted name.
-func (c indexCounts) count(conn *sqlite.Conn, table string, indexes []index) error {
-	for _, x := range indexes {
-		counts, err := countIndex(conn, table, x)
-		if err != nil {
-			return err
-		}
-		c[unquote(x.name)] = counts
-	}
-	return nil
+// covers reports whether there are counts for all b-trees among some indexes.
+func (c indexCounts) covers(all []tableIndex) bool {
+	return !slices.ContainsFunc(all, func(x tableIndex) bool {
+		tree, isTree := x.(treeIndex)
+		return isTree && c[sqlite.Unquote(tree.name)] == nil
+	})
 }
 
-func countIndex(conn *sqlite.Conn, table string, x index) ([]int64, error) {
+// countIndexes counts the b-trees among the indexes of a table.
+func countIndexes(conn *sqlite.Conn, n tableNames, all []tableIndex) (indexCounts, error) {
+	c := indexCounts{}
+	for _, x := range all {
+		tree, isTree := x.(treeIndex)
+		if !isTree {
+			continue
+		}
+		counts, err := countIndex(conn, tree.source(n), tree)
+		if err != nil {
+			return nil, err
+		}
+		c[sqlite.Unquote(tree.name)] = counts
+	}
+	return c, nil
+}
+
+func countIndex(conn *sqlite.Conn, table string, x treeIndex) ([]int64, error) {
 	columns := x.terms
 	entries := table + x.where()
 	sql := "select count(*) from " + entries

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -49,7 +48,7 @@ func (p placement) equal(other placement) bool {
 	return p.Created == other.Created && slices.Equal(p.Shards, other.Shards)
 }
 
-func placementOf(o *Options, topic string) placement {
+func placementOf(o *tableOptions, topic string) placement {
 	t, exists := o.Topic([]byte(topic))
 	if !exists {
 		return placement{}
@@ -61,7 +60,7 @@ func placementOf(o *Options, topic string) placement {
 func (d *definition) isPlaceholder() bool { return d.Spec.Captured && d.Layout == nil }
 
 // deployment describes the handlers of a view's topic, if the view has states.
-func (d *definition) deployment(states States) entity.Deployment {
+func (d *definition) deployment(states deployments) entity.Deployment {
 	if !d.Spec.WithState {
 		return entity.Deployment{}
 	}
@@ -88,25 +87,25 @@ func (d *definition) defines(name string) bool {
 
 // definitionOf returns the definition that a new build of a view would have. It performs no I/O. The caller must not hold
 // the lock.
-func (s *tableSet) definitionOf(o *Options, r *resource.Resource) (definition, error) {
+func (s *tableSet) definitionOf(r *resource.Resource) (definition, error) {
 	spec, err := r.View()
 	if err != nil {
 		return definition{}, err
 	}
-	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: placementOf(o, spec.Topic)}
-	d.Schemas = o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
+	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: placementOf(s.o, spec.Topic)}
+	d.Schemas = s.o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
 	if spec.Captured {
-		s.expandCaptured(o, &d)
+		s.expandCaptured(&d)
 	}
 	return d, nil
 }
 
 // expandCaptured adds the columns of the captured table to a definition. The caller must not hold the lock.
-func (s *tableSet) expandCaptured(o *Options, d *definition) {
+func (s *tableSet) expandCaptured(d *definition) {
 	s.inspect(func() {
 		for _, t := range s.all {
-			l := t.newestLayout.Load()
-			if l == nil || t.def.Resource != d.Resource || t.plan.topic != d.Spec.Topic || !t.isValid(o) {
+			l := t.capture.newestLayout.Load()
+			if l == nil || t.def.Resource != d.Resource || t.plan.topic != d.Spec.Topic || !t.isValid() {
 				continue
 			}
 			if d.Layout == nil || l.Offset >= d.Layout.Offset {
@@ -114,28 +113,5 @@ func (s *tableSet) expandCaptured(o *Options, d *definition) {
 			}
 		}
 	})
-	v := &d.Spec
-	columns := map[string]resource.ViewColumn{}
-	maps.Copy(columns, v.Columns)
-	names := d.Layout.namesIn(v)
-	for i, name := range names {
-		columns[name] = resource.ViewColumn{Type: d.Layout.Columns[i].Type}
-	}
-	if len(columns) > 0 {
-		v.Columns = columns
-	}
-	// As in the source database, an index disappears with its column.
-	isGone := func(name string) bool {
-		_, exists := columns[name]
-		return !exists && !slices.Contains(v.BuiltinColumns(), name)
-	}
-	v.Indexes = slices.DeleteFunc(v.Indexes, func(index []string) bool { return slices.ContainsFunc(index, isGone) })
-	v.Indexes = d.Layout.indexes(v.Indexes, names)
-	v.Search = slices.DeleteFunc(v.Search, isGone)
-	if len(v.Indexes) == 0 { // as after decoding
-		v.Indexes = nil
-	}
-	if len(v.Search) == 0 {
-		v.Search = nil
-	}
+	d.Layout.expand(&d.Spec)
 }

@@ -2,8 +2,11 @@ package view
 
 import "context"
 
-// dropper empties and drops the hidden tables in file.discarded.
-type dropper struct{ *batcher }
+// dropper empties and drops the hidden tables that schema changes have discarded.
+type dropper struct {
+	*batcher
+	writer *writer
+}
 
 func (d dropper) run(ctx context.Context) {
 	d.serve(ctx, "cannot delete a dropped table or index of a view; retrying", d.dropAll)
@@ -11,27 +14,26 @@ func (d dropper) run(ctx context.Context) {
 
 func (d dropper) dropAll(ctx context.Context) error {
 	for {
-		var discarded []*hiddenTable
-		d.tables.inspect(func() { discarded = d.file.discarded })
-		if len(discarded) == 0 {
+		tree, exists := d.writer.firstDiscarded()
+		if !exists {
 			return nil
 		}
-		if err := d.empty(ctx, discarded[0]); err != nil {
+		if err := d.empty(ctx, tree); err != nil {
 			return err
 		}
-		if err := d.dropFirst(discarded[0]); err != nil {
+		if err := d.writer.dropFirstDiscarded(); err != nil {
 			return err
 		}
 	}
 }
 
 // empty deletes the entries of a b-tree in their order, which writes each page about once.
-func (d dropper) empty(ctx context.Context, h *hiddenTable) error {
-	if h.tree == "" {
+func (d dropper) empty(ctx context.Context, name string) error {
+	if name == "" {
 		return nil
 	}
-	return d.repeat(ctx, func() (batchStep, error) {
-		tree, err := d.file.conn.Tree(h.tree)
+	return d.repeat(ctx, func(db *writeConn) (batchStep, error) {
+		tree, err := db.raw().Tree(name)
 		return func() (bool, error) { return tree.DeleteFirst(d.o.Batching.StepRows, stepPages) }, err
 	})
 }

@@ -55,22 +55,21 @@ func (s *shardErasures) isUnreadable() bool {
 
 // dueErasures finds out whether receipts wait for a file. Only the wiper uses it.
 type dueErasures struct {
-	o      *Options
+	o      *maintainOptions
 	file   *file
 	shards map[uint32]*shardErasures
 	// updated has the shards that were read in the wiper's current round.
 	updated map[uint32]bool
 }
 
-func loadDueErasures(o *Options, f *file) *dueErasures {
+func loadDueErasures(o *maintainOptions, f *file) *dueErasures {
 	d := &dueErasures{o: o, file: f, shards: map[uint32]*shardErasures{}, updated: map[uint32]bool{}}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	err := f.conn.Query(`select shard, state from "@erasures"`, func(row *sqlite.Stmt) error {
+	add := func(row *sqlite.Stmt) error {
 		s := &shardErasures{}
 		d.shards[uint32(row.Column(0).Int())] = s
 		return json.Unmarshal(row.Column(1).Bytes(), s)
-	})
+	}
+	err := f.withConn(func(db *writeConn) error { return db.raw().Query(`select shard, state from "@erasures"`, add) })
 	if err != nil { // usually, the table does not exist
 		clear(d.shards)
 	}
@@ -164,13 +163,10 @@ func (s *shardErasures) addBatch(b event.Batch) error {
 
 func (d *dueErasures) save(shard uint32, s *shardErasures) error {
 	encoded, _ := json.Marshal(s) // cannot fail for strings and numbers
-	f := d.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.transact(func() error {
-		if err := f.conn.Exec(createDueErasures); err != nil {
+	return d.file.transact(func(db *writeConn) error {
+		if err := db.raw().Exec(createDueErasures); err != nil {
 			return err
 		}
-		return f.exec(`insert or replace into "@erasures" values (?, ?)`, int64(shard), string(encoded))
-	}, f.commit)
+		return db.exec(`insert or replace into "@erasures" values (?, ?)`, int64(shard), string(encoded))
+	})
 }

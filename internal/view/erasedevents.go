@@ -75,7 +75,7 @@ func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, e
 	if err != nil {
 		return nil, err
 	}
-	erased := &m.lanes[r.shard].erasedEvents
+	erased := &m.lane.erasedEvents
 	if erased.removal >= removal {
 		return erased, nil
 	}

@@ -2,7 +2,6 @@ package view
 
 import (
 	"context"
-	"encoding/json"
 	"math"
 	"slices"
 
@@ -31,7 +30,7 @@ type expiryCheck struct {
 
 func (r *runner) newExpiryCheck(m member, removal uint64) *expiryCheck {
 	// Rules and versions depend on every event, and a state is recomputed from a single one anyway.
-	enabled := m.plan.rules == nil && !m.history && !m.plan.withState
+	enabled := !m.plan.hasRules() && !m.history && !m.plan.withState
 	return &expiryCheck{r: r, m: m, removal: removal, supersededBelow: map[string]uint64{}, enabled: enabled}
 }
 
@@ -115,7 +114,7 @@ func (x *expiryCheck) accountsForRows(ctx context.Context, stream event.ReadSpec
 			if !hasEffect {
 				continue
 			}
-			unaccounted = slices.DeleteFunc(unaccounted, func(i int) bool { return c.missing == "" || c.missing[i] == 0 })
+			unaccounted = slices.DeleteFunc(unaccounted, c.sets)
 			if len(unaccounted) == 0 {
 				return true, nil
 			}
@@ -124,30 +123,15 @@ func (x *expiryCheck) accountsForRows(ctx context.Context, stream event.ReadSpec
 	return false, nil
 }
 
-// storedValues reports whether a stream has rows. If the table merges events, it also returns the indexes of those of
-// plan.values that have a value or an error.
+// storedValues reports whether a stream has rows, and returns the result of Plan.MergedValues for the first.
 func (x *expiryCheck) storedValues(key string) (exists bool, values []int, err error) {
-	p := x.m.plan
-	visit := func(row *sqlite.Stmt) error {
+	visit := func(row *sqlite.Stmt) (err error) {
 		exists = true
-		if !p.merges() {
-			return nil
-		}
-		var problems map[string]string
-		if encoded := row.Column(len(p.columns) - 1); encoded.Kind() != sqlite.Null {
-			if err := json.Unmarshal(encoded.Bytes(), &problems); err != nil {
-				return err
-			}
-		}
-		for i, value := range p.values {
-			if _, failed := problems[value.name]; failed || row.Column(p.builtins+i).Kind() != sqlite.Null {
-				values = append(values, i)
-			}
-		}
-		return nil
+		values, err = x.m.plan.mergedValues(row)
+		return err
 	}
-	err = x.r.writer.read(x.m.table, func(f *file) error {
-		return f.query("select * from "+x.m.name()+" where key = ? limit 1", visit, key)
+	err = x.r.writer.read(x.m.table, func(db *writeConn) error {
+		return db.query("select * from "+x.m.names.rows+" where key = ? limit 1", visit, key)
 	})
 	return exists, values, err
 }

@@ -15,8 +15,6 @@ const (
 	foldFailure = "cannot fold the events: "
 	// retriesPerStep limits how long retries delay new events.
 	retriesPerStep = 64
-	// maxErrorKeys limits the keys in a view's status.
-	maxErrorKeys = 20
 )
 
 // retryPass is the progress of a lane through its failed rows, with one set of handlers.
@@ -31,7 +29,7 @@ func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
 	if !m.plan.withState || !m.Built {
 		return pass, false
 	}
-	pass = m.lanes[r.shard].retries
+	pass = m.lane.retries
 	pending = r.scheduler.mayRetry(m)
 	if d := r.o.States.Deployment(m.plan.topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
 		pass = retryPass{profiles: d.Profiles, lastAttach: d.LastAttach}
@@ -56,8 +54,8 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 		}
 		return nil
 	}
-	err = r.writer.read(m.table, func(f *file) error {
-		return f.query(m.failedKeysQuery(), addKey, `"`+foldFailure, pass.lastKey, min(r.limit, retriesPerStep))
+	err = r.writer.read(m.table, func(db *writeConn) error {
+		return db.query(failedKeysQuery(m.table), addKey, `"`+foldFailure, pass.lastKey, min(r.limit, retriesPerStep))
 	})
 	if err == nil && len(keys) > 0 {
 		err = r.recomputeStreams(ctx, m, keys)
@@ -65,16 +63,16 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 	if err != nil {
 		return true, err
 	}
-	m.lanes[r.shard].retries = pass
+	m.lane.retries = pass
 	return !pass.done, nil
 }
 
 // failedKeysQuery returns the query for the next keys that have errors, and for whether a given one is among them.
 // Skipping the others would occupy the writer for as long as there are any. The caller holds file.mu.
-func (t *table) failedKeysQuery() string {
-	failed := t.name() + " indexed by " + t.internal(" errors")
+func failedKeysQuery(t *table) string {
+	failed := t.names.rows + " indexed by " + t.internal(" errors")
 	if t.history {
-		failed = t.historyName(&t.def) + " indexed by " + t.internal(" history errors")
+		failed = t.names.history + " indexed by " + t.internal(" history errors")
 	}
 	return "select key, max(instr(_error, ?)) from " + failed +
 		" where _error is not null and key > ? group by key order by key limit ?"

@@ -8,8 +8,8 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -20,9 +20,14 @@ const (
 	format = 1
 	// checkpointBytes is the size of the write-ahead log from which it is copied into the file.
 	checkpointBytes = 16 << 20
+	// checkpointWait is how long one attempt to truncate the log blocks the writer.
+	checkpointWait = 50 * time.Millisecond
+	// yieldInterval is how often that attempt checks for waiting runners.
+	yieldInterval = 5 * time.Millisecond
 
 	// With synchronous = normal, only checkpoints sync. A power failure can lose commits, but their positions are lost
-	// with them. See wipe.go for secure_delete, and package pages for page_size and max_page_count.
+	// with them. See "Erasure" in ../DESIGN.md for secure_delete, and package pages for page_size
+	// and max_page_count.
 	settings = `pragma page_size = 4096; pragma journal_mode = wal; pragma synchronous = normal; pragma secure_delete = on;
 		pragma max_page_count = 33554431; pragma wal_autocheckpoint = 0; pragma journal_size_limit = 8388608;
 		pragma cache_size = -32768`
@@ -36,54 +41,76 @@ func isUnusable(err error) bool {
 	return errors.Is(err, sqlite.ErrCorrupt) || errors.Is(err, errForeign)
 }
 
-// file is the open database, with the goroutines that write to it.
+// file is the open database, with the goroutines that write to it. It is safe for concurrent use.
 type file struct {
-	path  string
+	// path is the name of the database. A file that replaces another has a new one.
+	path string
+	// readers is that of the directory.
+	readers *readers
+
 	info  fs.FileInfo
 	pages *pages.Layer
 	// raw outlives the connection, because closing it releases SQLite's locks.
 	raw rawFile
-	// spawn runs a goroutine until the file is closed.
-	spawn   func(func(context.Context))
+	// start runs a goroutine with the context that cancel ends.
+	start   func(func(context.Context))
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	damage  atomic.Pointer[error] // why the file must be replaced
-	// residue is set while deleted data may remain in the file, and dropped has the last progress of the dropped
-	// tables whose data may. tableSet.mu guards both.
-	residue bool
-	dropped []retention.ViewProgress
-	// discarded lists the hidden tables that remain to be dropped. They receive no deletions, so no wipe completes
-	// meanwhile. tableSet.mu guards it.
-	discarded []*hiddenTable
-	// erasureWaits is set while the receipt of an erasure waits for a wipe.
-	erasureWaits atomic.Bool
-	// savedWipe is the record of the last wipe. Once the file is installed, only the wiper uses it.
-	savedWipe []wipedLane
-	lastID    atomic.Int64 // the highest ID in @tables
 
-	waitingRunners atomic.Int32 // see lockForRunner
+	waitingRunners atomic.Int32 // see withConnForRunner
 
-	mu         sync.Mutex // guards the connection; it is locked before tableSet.mu
-	conn       *sqlite.Conn
-	statements map[string]*sqlite.Stmt
-	// hasStatistics is set once the table sqlite_stat1 exists.
-	hasStatistics bool
+	mu   sync.Mutex // the file lock, which guards conn
+	conn *writeConn
 }
 
+// spawn runs a goroutine, whose context ends when the file is closed.
+func (f *file) spawn(run func(context.Context)) { f.start(run) }
+
+// close stops the file's goroutines, waits for them, and closes the database.
 func (f *file) close() {
 	f.cancel()
 	f.running.Wait()
-	_ = f.conn.Close() // the file is either about to be deleted, or recovered when it is opened
-	_ = f.raw.Close()  // what matters has been synced
+	_ = f.conn.raw().Close() // the file is either about to be deleted, or recovered when it is opened
+	_ = f.raw.Close()        // what matters has been synced
 }
 
-// lockForRunner locks f.mu. Background work that holds the lock ends early meanwhile.
-func (f *file) lockForRunner() {
-	f.waitingRunners.Add(1)
-	defer f.waitingRunners.Add(-1)
+// withConn calls use with the write connection, under the file lock. use must not keep the connection.
+func (f *file) withConn(use func(*writeConn) error) error {
 	f.mu.Lock()
+	defer f.mu.Unlock()
+	return use(f.conn)
 }
 
+// withConnForRunner is like withConn, for work that a query may be waiting for. Background work that holds the lock ends
+// early meanwhile; see hasWaitingRunners.
+func (f *file) withConnForRunner(use func(*writeConn) error) error {
+	f.addWaitingRunners(1)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.addWaitingRunners(-1)
+	return use(f.conn)
+}
+
+// inspect calls read under the file lock, for other data that the lock guards.
+func (f *file) inspect(read func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	read()
+}
+
+// transact runs write in a transaction, under the file lock.
+func (f *file) transact(write func(*writeConn) error) error {
+	return f.withConn(func(db *writeConn) error {
+		return db.transact(func() error { return write(db) }, db.commit)
+	})
+}
+
+// addWaitingRunners counts the callers that wait in withConnForRunner. Only tests call it directly, because a goroutine
+// that really waited for the lock would stop virtual time.
+func (f *file) addWaitingRunners(n int32) { f.waitingRunners.Add(n) }
+
+// hasWaitingRunners reports whether a runner waits for the file lock.
 func (f *file) hasWaitingRunners() bool { return f.waitingRunners.Load() > 0 }
 
 // check returns the reason why the file must be replaced, or nil.
@@ -100,12 +127,19 @@ func (f *file) check() error {
 	return nil
 }
 
+// noteError has the file replaced if an error shows that it is unusable. It ignores other errors, and nil.
+func (f *file) noteError(err error) {
+	if isUnusable(err) {
+		f.damage.Store(new(err))
+	}
+}
+
 // checkpointAbove runs a checkpoint if there are more than a number of bytes to copy.
 func (f *file) checkpointAbove(bytes int64) {
 	if f.pages.UncopiedBytes() > bytes {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.checkpoint()
+		f.conn.checkpoint()
 	}
 }
 
@@ -120,18 +154,4 @@ func (f *file) logBytes() int64 {
 		return 0
 	}
 	return info.Size()
-}
-
-// truncateLog waits up to checkpointWait for readers, and empties the write-ahead log. Unless that is urgent, it gives up
-// when a runner needs the writer. The caller holds f.mu.
-func (f *file) truncateLog(urgent bool) (err error) {
-	f.conn.SetBusyTimeout(yieldInterval)
-	defer f.conn.SetBusyTimeout(checkpointWait)
-	for range checkpointWait / yieldInterval {
-		err = f.conn.TruncateLog()
-		if !errors.Is(err, sqlite.ErrBusy) || (!urgent && f.hasWaitingRunners()) {
-			break
-		}
-	}
-	return err
 }

@@ -25,9 +25,9 @@ func (r *runner) reportState(m member) {
 	if r.shared || r.folds.wasted >= maxWastedAttempts {
 		return
 	}
-	l := m.lanes[r.shard]
+	l := m.lane.lane
 	if !r.folds.hasStates { // the previous attempt may have failed before the handler attached
-		r.scheduler.reportAttempt(l, nil)
+		r.o.Tables.reportAttempt(l, nil)
 	}
 	r.folds.hasStates = true
 	l.stall.Advance()

@@ -47,21 +47,21 @@ type tableShard struct {
 func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 	s := n.store
 	tolerant := n.stale || running
-	v.exact = !n.stale && !(running && slices.ContainsFunc(n.tables, s.prober.isFrozen))
-	for _, t := range n.tables {
+	v.exact = !n.stale && !(running && slices.ContainsFunc(n.demand.tables, s.prober.isFrozen))
+	for _, t := range n.demand.tables {
 		name := t.def.plainName()
 		difference := definitions.differences[t]
-		source := t.currentCaveat(s.o.Meta, n.marks)
+		source := t.currentCaveat(n.demand.marks)
 		switch {
 		case difference == deleted:
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
 		case difference == redefined && slices.Contains(n.current, t.def.Name):
 			v.waitFor, v.obstacle = t, "its new definition is not ready: "+s.tables.replacementReason(t)
-		case n.marks != nil && t.awaitsFoldCheck(s.o.States): // before isValid, because the check can end in between
+		case n.demand.marks != nil && t.awaitsFoldCheck(): // before isValid, because the check can end in between
 			v.waitFor, v.obstacle = t, foldCheckReason
-		case t.foreign || (n.marks != nil && !t.isValid(s.o)):
+		case t.isForeign() || (n.demand.marks != nil && !t.isValid()):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
-		case v.exact && t.newestLayout.Load().lacksSourceTypes():
+		case v.exact && t.capture.newestLayout.Load().lacksSourceTypes():
 			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
 		case v.exact && s.isConvertingSearch(t):
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
@@ -72,17 +72,15 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			if n.isBehind(t, shard, v.exact) {
 				v.behind = append(v.behind, tableShard{t, shard})
 				v.stalled = v.stalled || t.cause() != nil || s.prober.isFrozen(t)
-				if v.obstacle == "" && (v.waitFor == nil || l.cause != nil) {
+				if v.obstacle == "" && (v.waitFor == nil || l.hasFailed()) {
 					v.waitFor = t
 				}
 			}
 		}
 
 		v.warnings = append(v.warnings, t.warnings()...)
-		v.warnings = append(v.warnings, s.tables.stateWarnings(s.o.States, t)...)
-		layout := t.newestLayout.Load()
-		hasOldLayout := !t.def.Layout.equal(layout) || layout.lacksSourceTypes()
-		if difference != unchanged || hasOldLayout || t.hasLegacyRows() || t.needsRepair(s.o.States) {
+		v.warnings = append(v.warnings, s.tables.stateWarnings(t)...)
+		if difference != unchanged || t.isOutdated() {
 			v.warn(notice.OutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}
@@ -109,7 +107,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		}
 	}
 	v.stalled = v.stalled || v.obstacle != "" && s.isChangeStalled(v.waitFor)
-	if len(n.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
+	if len(n.demand.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
 		v.warn(notice.NoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v
@@ -130,7 +128,7 @@ func (v *verdict) warn(code notice.Code, format string, args ...any) {
 
 // isBehind reports whether a table must advance in a shard before the query can read it.
 func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
-	c, target := t.progress.Cursors[shard], n.marks[shard]
+	c, target := t.cursorIn(shard), n.demand.marks[shard]
 	if c.Offset < target.Offset {
 		return true
 	}
@@ -139,17 +137,17 @@ func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
 	}
 	hasOtherHistory := c.Offset > 0 && target.History != 0 && c.History != target.History
 	lacksRemovals := c.Removal < max(target.Removal, c.Required)
-	return !c.Built || c.Dirty || lacksRemovals || hasOtherHistory || n.foremost(shard) > c.Offset
+	return !c.Built || c.Dirty || lacksRemovals || hasOtherHistory || n.demand.foremost(shard) > c.Offset
 }
 
 // hurry wakes the goroutines that a query waits for. The caller holds the read lock.
 func (n *Snapshot) hurry(v *verdict) {
 	if v.obstacle != "" {
-		signal(n.store.reconciler.wake)
+		n.store.reconciler.wakeUp()
 	}
 	for _, b := range v.behind {
-		signal(b.t.lanes[b.shard].runner.wake)
-		if b.t.progress.Cursors[b.shard].Built {
+		b.t.lanes[b.shard].runner.wakeUp()
+		if b.t.cursorIn(b.shard).Built {
 			n.store.waiters.recordWait()
 		}
 	}
@@ -158,24 +156,19 @@ func (n *Snapshot) hurry(v *verdict) {
 // isConvertingSearch reports whether a table's full-text index of an earlier release is being replaced. If that fails,
 // the old index serves queries.
 func (s *Store) isConvertingSearch(t *table) bool {
-	isSearch := func(x tableIndex) bool {
-		_, is := x.(searchIndex)
-		return is
-	}
-	return slices.ContainsFunc(t.outdated, isSearch) &&
-		cmp.Or(s.tables.outcome.failure, t.indexingFailure(), s.o.CheckSpace()) == nil
+	return t.hasOutdatedSearch() && cmp.Or(s.tables.outcome.failure, t.indexingFailure(), s.o.CheckSpace()) == nil
 }
 
 // trailsItsSource reports whether a captured table is behind another of the query's tables that has the same source. Each
 // then shows a different state of the database. The caller holds the read lock.
 func (n *Snapshot) trailsItsSource(t *table) bool {
-	own := t.newestLayout.Load()
-	if own == nil || t.coverage == nil {
+	own := t.capture.newestLayout.Load()
+	if own == nil || t.capture.coverage == nil {
 		return false
 	}
 	shard := t.shards[0]
-	return slices.ContainsFunc(n.tables, func(other *table) bool {
-		l := other.newestLayout.Load()
-		return l != nil && l.Source == own.Source && other.progress.Cursors[shard].Offset > t.progress.Cursors[shard].Offset
+	return slices.ContainsFunc(n.demand.tables, func(other *table) bool {
+		l := other.capture.newestLayout.Load()
+		return l != nil && l.Source == own.Source && other.cursorIn(shard).Offset > t.cursorIn(shard).Offset
 	})
 }

@@ -18,9 +18,9 @@ type hiddenTable struct {
 	tree string
 }
 
-// newHiddenTable reserves the names of a hidden table for the data of a definition's topic.
-func (f *file) newHiddenTable(of *definition) *hiddenTable {
-	return &hiddenTable{id: f.lastID.Add(1), def: definition{Spec: resource.View{Topic: of.Spec.Topic}, Topic: of.Topic}}
+// newHiddenTable describes a hidden table for the data of a definition's topic.
+func newHiddenTable(id int64, of *definition) *hiddenTable {
+	return &hiddenTable{id: id, def: definition{Spec: resource.View{Topic: of.Spec.Topic}, Topic: of.Topic}}
 }
 
 // internal is like table.internal.
@@ -28,25 +28,37 @@ func (h *hiddenTable) internal(suffix string) string { return internalName(h.id,
 
 // register adds the table to @tables. Its cursors are beyond the end of every log. An earlier release therefore never
 // writes to it, and confirms no erasure in its topic before dropping it.
-func (h *hiddenTable) register(f *file) error {
+func (h *hiddenTable) register(db *writeConn) error {
 	p := progress{Cursors: map[uint32]cursor{}}
 	for _, shard := range h.def.Topic.Shards {
 		p.Cursors[shard] = cursor{Offset: math.MaxInt64}
 	}
 	def, _ := json.Marshal(h.def) // neither can fail for strings and numbers
 	state, _ := json.Marshal(p)
-	return f.exec(`insert into "@tables" values (?, ?, ?)`, h.id, string(def), string(state))
+	return db.exec(`insert into "@tables" values (?, ?, ?)`, h.id, string(def), string(state))
 }
 
-// dropFirst drops the first of the discarded tables. If an earlier run has left it, that discards its large b-trees.
-func (d dropper) dropFirst(h *hiddenTable) error {
-	f := d.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	c := f.newSchemaChange(d.o)
-	return d.tables.transact(f, func() error { return c.dropHidden(h) }, func() {
-		f.discarded = slices.Concat(f.discarded[1:], c.discarded)
-		f.residue = true
-		d.tables.renewCatalog()
+// firstDiscarded reports whether a hidden table remains to be dropped. tree is the unquoted name of the b-tree that the
+// caller should empty before DropFirstDiscarded, or "".
+func (w *writer) firstDiscarded() (tree string, exists bool) {
+	w.set.inspect(func() {
+		if len(w.discarded) > 0 {
+			tree, exists = w.discarded[0].tree, true
+		}
+	})
+	return tree, exists
+}
+
+// dropFirstDiscarded drops that table. If an earlier run has left it, that discards its large b-trees.
+func (w *writer) dropFirstDiscarded() error {
+	return w.file.withConn(func(db *writeConn) error {
+		var h *hiddenTable
+		w.set.inspect(func() { h = w.discarded[0] })
+		c := w.newSchemaChange(db)
+		return w.set.transact(db, func() error { return c.dropHidden(h) }, func() {
+			w.discarded = slices.Concat(w.discarded[1:], c.discarded)
+			w.residue = true
+			w.set.renewCatalog()
+		})
 	})
 }

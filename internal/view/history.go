@@ -20,21 +20,18 @@ var versionColumns = []Column{
 	{"valid_from", "timestamp"}, {"valid_to", "timestamp"}, {"_shard", "integer"}, {"_from", "integer"}, {"_to", "integer"},
 }
 
-// validity ends each index of a history table, so that a query of the past skips other versions without reading them.
-const validity = "_to, _from, _shard"
-
-// historyName returns the quoted name of the table's history under a definition.
-func (t *table) historyName(d *definition) string {
-	if !t.history || !d.Serving || d.HistoryHidden {
-		return t.internal(resource.HistorySuffix)
+// historyColumns returns the columns of the table's history, or nil if it has none.
+func (t *table) historyColumns() []Column {
+	if !t.history {
+		return nil
 	}
-	return sqlite.Quote(d.Name + resource.HistorySuffix)
+	return slices.Concat(t.plan.columns, versionColumns)
 }
 
 // versionWriter records a batch of changes in a table's history. A version that the batch itself ends is written complete,
 // which saves an update of every index.
 type versionWriter struct {
-	f        *file
+	db       *writeConn
 	shard    int64
 	perEvent bool
 	changes  []change
@@ -46,11 +43,11 @@ type versionWriter struct {
 }
 
 // newVersionWriter returns nil if the table has no history.
-func (t *table) newVersionWriter(f *file, shard uint32, changes []change) *versionWriter {
+func (t *table) newVersionWriter(db *writeConn, shard uint32, changes []change) *versionWriter {
 	if !t.history {
 		return nil
 	}
-	w := &versionWriter{f: f, shard: int64(shard), perEvent: t.plan.perEvent, changes: changes}
+	w := &versionWriter{db: db, shard: int64(shard), perEvent: t.plan.perEvent, changes: changes}
 	w.enders = make([]*change, len(changes))
 	w.first = map[string]*change{}
 	for i := len(changes) - 1; i >= 0; i-- {
@@ -61,12 +58,12 @@ func (t *table) newVersionWriter(f *file, shard uint32, changes []change) *versi
 			w.first[c.key] = c
 		}
 	}
-	name := t.historyName(&t.def)
+	name := t.names.history
 	w.purge = "delete from " + name + " where key = ?1"
 	w.end = fmt.Sprintf("update %s indexed by %s set valid_to = ?2, _to = ?3 where key = ?1 and _to = %d",
 		name, t.internal(" history key"), openEnd)
 	w.add = fmt.Sprintf("insert into %s select *, ?2, ?3, ?4, ?5, ?6 from %s indexed by %s where key = ?1",
-		name, t.name(), t.internal(" key"))
+		name, t.names.rows, t.internal(" key"))
 	if w.perEvent {
 		w.add += ` and "offset" = ?5`
 	}
@@ -77,10 +74,10 @@ func (t *table) newVersionWriter(f *file, shard uint32, changes []change) *versi
 func (w *versionWriter) write(i int) error {
 	c := &w.changes[i]
 	if c.purge {
-		return w.f.exec(w.purge, c.key)
+		return w.db.exec(w.purge, c.key)
 	}
 	if w.first[c.key] == c {
-		if err := w.f.exec(w.end, c.key, c.time(), c.offset); err != nil {
+		if err := w.db.exec(w.end, c.key, c.time(), c.offset); err != nil {
 			return err
 		}
 	}
@@ -88,9 +85,9 @@ func (w *versionWriter) write(i int) error {
 		return nil
 	}
 	if ender := w.enders[i]; ender != nil {
-		return w.f.exec(w.add, c.key, c.time(), ender.time(), w.shard, c.offset, ender.offset)
+		return w.db.exec(w.add, c.key, c.time(), ender.time(), w.shard, c.offset, ender.offset)
 	}
-	return w.f.exec(w.add, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd))
+	return w.db.exec(w.add, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd))
 }
 
 // addHistory adds the history table of a view to the catalog, if it has one.
@@ -100,7 +97,7 @@ func (c *Catalog) addHistory(v *Table) {
 	}
 	v.History = &Table{
 		Name: v.Name + resource.HistorySuffix, Stored: v.Stored + resource.HistorySuffix, Topic: v.Topic,
-		Columns: slices.Concat(v.Columns, versionColumns), Indexes: v.Indexes, HistoryOf: v, t: v.t, layout: v.layout,
+		Columns: v.t.historyColumns(), Indexes: v.Indexes, HistoryOf: v, t: v.t, layout: v.layout,
 	}
 	c.Tables[v.History.Stored] = v.History
 }
@@ -123,7 +120,7 @@ func (t *Table) PastRows() string {
 	for _, c := range t.Columns {
 		names = append(names, c.Name)
 	}
-	return "select " + quoteAll(names) + " from main." + sqlite.Quote(t.History.Name) + " where " + t.validAt()
+	return "select " + sqlite.QuoteList(names) + " from main." + sqlite.Quote(t.History.Name) + " where " + t.validAt()
 }
 
 // ErrorCheck returns a query for a history table that returns 1 if some version has an error. If past is set, only the

@@ -8,37 +8,53 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// indexedTable selects the rows of a table or their history.
-type indexedTable int
+// tableNames has the quoted names of the objects that hold a table's data. They change when the table begins to serve.
+type tableNames struct {
+	// id is that of the table in @tables. It is part of the names that never change; see internalName.
+	id int64
+	// rows is the table itself, history has the versions of its rows, and search is its full-text table.
+	rows, history, search string
+}
 
-const (
-	ofRows indexedTable = iota
-	ofHistory
-)
+// internalName returns the quoted name of an object that queries cannot read. It belongs to a row of @tables.
+func internalName(id int64, suffix string) string { return sqlite.Quote(fmt.Sprint("@", id, suffix)) }
 
-// tableIndex is a b-tree index of a table or of its history, or the table's full-text index. A method that runs during a
-// schema change takes the definition whose names the table then has.
+// indexedTable describes a table for the definition of its indexes.
+type indexedTable struct {
+	// id is that of the table in @tables.
+	id int64
+	// columns are those of the rows. historyColumns are those of their versions, or nil without a history.
+	columns, historyColumns []Column
+	// primaryKey names the columns that identify a row.
+	primaryKey []string
+}
+
+// tableIndex is a b-tree index of a table or of its history, or the table's full-text index. Its methods take the names that
+// the table has at the time.
 type tableIndex interface {
+	// source returns the quoted name of the indexed table.
+	source(n tableNames) string
+	// isStored reports whether the file has the index in the form that this release creates.
+	isStored(db *writeConn, n tableNames) (bool, error)
+	// create indexes all rows at once.
+	create(db *writeConn, n tableNames) error
+	// drop removes the index. It leaves the objects that may be large to dropObject.
+	drop(db *writeConn, n tableNames, dropObject dropFunc) error
+
 	// id distinguishes the indexes of one table.
 	id() string
-	// source returns the quoted name of the indexed table.
-	source(d *definition) string
 	// sortKey returns the expressions by which entries are ordered. The last is rowid.
 	sortKey() []string
-	// isStored reports whether the file has the index in the form that this release creates.
-	isStored(f *file) (bool, error)
-
-	// create indexes all rows at once.
-	create(f *file, d *definition) error
-	drop(c *schemaChange, d *definition) error
-
-	// createHidden creates an empty index in a hidden table.
-	createHidden(f *file, h *hiddenTable) error
+	// createHidden creates an empty index in the hidden table with an ID.
+	createHidden(db *writeConn, hidden int64) error
 	// openHidden returns the writer of that index, for one transaction.
-	openHidden(f *file, h *hiddenTable) (indexWriter, error)
+	openHidden(db *writeConn, n tableNames, hidden int64) (indexWriter, error)
 	// adopt moves that index to the table, once it is complete.
-	adopt(f *file, d *definition, h *hiddenTable) error
+	adopt(db *writeConn, n tableNames, hidden int64) error
 }
+
+// dropFunc drops a "table" or an "index" with a quoted name.
+type dropFunc func(kind, name string) error
 
 // indexWriter writes to an index that is being built.
 type indexWriter interface {
@@ -48,19 +64,17 @@ type indexWriter interface {
 	update() error
 }
 
-// allIndexes returns the indexes that the table has under a spec.
-func (t *table) allIndexes(spec *resource.View) (all []tableIndex) {
-	add := func(of indexedTable) {
-		for _, x := range t.indexes(of, spec.Indexes) {
-			all = append(all, without([]tableIndex{treeIndex{t, of, x}}, all)...)
-		}
+// all returns the indexes that the table has under a spec, including the built-in ones.
+func (t indexedTable) all(spec *resource.View) (all []tableIndex) {
+	trees := t.trees(spec.Indexes, false)
+	if t.historyColumns != nil {
+		trees = append(trees, t.trees(spec.Indexes, true)...)
 	}
-	add(ofRows)
-	if t.history {
-		add(ofHistory)
+	for _, x := range trees {
+		all = append(all, without([]tableIndex{x}, all)...)
 	}
 	if len(spec.Search) > 0 {
-		all = append(all, searchIndex{t, spec.Search})
+		all = append(all, searchIndex{columns: spec.Search, tableColumns: t.columns})
 	}
 	return all
 }
@@ -72,4 +86,12 @@ func without(all, excluded []tableIndex) []tableIndex {
 	})
 }
 
-func internalName(id int64, suffix string) string { return sqlite.Quote(fmt.Sprint("@", id, suffix)) }
+// dropTriggers drops the triggers that write to the table "@ID unindexed".
+func dropTriggers(db *writeConn, id int64) error {
+	for _, suffix := range []string{" insert", " update", " delete"} {
+		if err := db.raw().Exec("drop trigger if exists " + internalName(id, suffix)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

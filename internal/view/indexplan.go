@@ -4,12 +4,19 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
+// allIndexes returns the indexes that the table has under a spec.
+func (t *table) allIndexes(spec *resource.View) []tableIndex {
+	indexed := indexedTable{id: t.id, columns: t.plan.columns, historyColumns: t.historyColumns(), primaryKey: t.plan.primaryKey()}
+	return indexed.all(spec)
+}
+
 // findOutdatedIndexes sets t.outdated for a table that was loaded from the file.
-func (t *table) findOutdatedIndexes(f *file) error {
+func (t *table) findOutdatedIndexes(db *writeConn) error {
 	for _, x := range t.allIndexes(&t.def.Spec) {
-		isStored, err := x.isStored(f)
+		isStored, err := x.isStored(db, t.names)
 		if err != nil {
 			return err
 		}
@@ -20,8 +27,7 @@ func (t *table) findOutdatedIndexes(f *file) error {
 	return nil
 }
 
-// hasIndexesOf reports whether the table has exactly the indexes of a spec. Like the next two methods, it requires the
-// read lock outside the reconciler.
+// hasIndexesOf reports whether the table has exactly the indexes of a spec.
 func (t *table) hasIndexesOf(spec *resource.View) bool {
 	have := &t.def.Spec
 	return len(t.outdated) == 0 && slices.Equal(have.Search, spec.Search) &&
@@ -31,12 +37,23 @@ func (t *table) hasIndexesOf(spec *resource.View) bool {
 // indexingFailure returns why a build of an index has failed, or nil.
 func (t *table) indexingFailure() error {
 	for _, b := range t.builds {
-		if failure := b.failure.Load(); failure != nil {
-			return *failure
+		if err := b.failure(); err != nil {
+			return err
 		}
 	}
 	return nil
 }
+
+// indexBuilds returns the indexes that are being built, or nil once the table has been dropped. The file lock suffices.
+func (t *table) indexBuilds() []*indexBuild {
+	if t.dropped {
+		return nil
+	}
+	return t.builds
+}
+
+// hasOutdatedSearch reports whether the table has the full-text index of an earlier release.
+func (t *table) hasOutdatedSearch() bool { return slices.ContainsFunc(t.outdated, isSearch) }
 
 // indexPlan is what one migration does to the indexes of a table.
 type indexPlan struct {
@@ -57,7 +74,7 @@ func (p *indexPlan) discards(t *table) bool {
 }
 
 // planIndexes sets the indexPlan of an assignment. A table keeps its indexes until all the new ones can be added at once.
-func (r *reconciler) planIndexes(a *assignment) error {
+func (w *writer) planIndexes(a *assignment) error {
 	t, spec := a.t, &a.def.Spec
 	if a.isNew {
 		a.added = t.allIndexes(spec)
@@ -71,7 +88,7 @@ func (r *reconciler) planIndexes(a *assignment) error {
 	var builds []*indexBuild
 	ready := true
 	for _, x := range lacking {
-		b, canAdd, err := r.planIndex(t, x)
+		b, canAdd, err := w.planIndex(t, x)
 		if err != nil {
 			return err
 		}
@@ -90,64 +107,22 @@ func (r *reconciler) planIndexes(a *assignment) error {
 }
 
 // planIndex returns the build of an index that a table lacks, if it needs one, and whether the index can be added now.
-func (r *reconciler) planIndex(t *table, x tableIndex) (b *indexBuild, canAdd bool, err error) {
-	if b := t.buildOf(x); b != nil {
-		return b, b.complete.Load(), nil
+func (w *writer) planIndex(t *table, x tableIndex) (b *indexBuild, canAdd bool, err error) {
+	if b := findBuild(t.builds, x); b != nil {
+		return b, b.isComplete(), nil
 	}
-	if r.o.CheckSpace() != nil {
+	if t.o.CheckSpace() != nil {
 		return nil, false, nil
 	}
-	f := r.tables.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	isLarge, err := f.conn.HasPages(unquote(x.source(&t.def)), r.o.Batching.LargePages)
+	var isLarge bool
+	err = w.file.withConn(func(db *writeConn) (err error) {
+		isLarge, err = db.raw().HasPages(sqlite.Unquote(x.source(t.names)), w.largePages)
+		return err
+	})
 	if err != nil || !isLarge {
 		return nil, true, err
 	}
-	return &indexBuild{t: t, index: x, hidden: f.newHiddenTable(&t.def)}, false, nil
-}
-
-// buildOf returns the build of an index, or nil.
-func (t *table) buildOf(x tableIndex) *indexBuild {
-	for _, b := range t.builds {
-		if b.index.id() == x.id() {
-			return b
-		}
-	}
-	return nil
-}
-
-// isActive reports whether the hidden table exists. The caller holds file.mu or tableSet.mu.
-func (b *indexBuild) isActive() bool { return !b.t.dropped && slices.Contains(b.t.builds, b) }
-
-// updateBuilds applies the current transaction's changes of rows to the indexes that are being built.
-func (t *table) updateBuilds(f *file) error {
-	for _, b := range t.builds {
-		w, err := b.index.openHidden(f, b.hidden)
-		if err != nil {
-			return err
-		}
-		if err := w.update(); err != nil {
-			return err
-		}
-		if err := f.exec("delete from " + b.hidden.internal(" unindexed")); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// indexChanges brings the full-text table up to date with the rows.
-func (t *table) indexChanges(f *file) error {
-	if len(t.def.Spec.Search) == 0 {
-		return nil
-	}
-	x := searchIndex{t, t.def.Spec.Search}
-	changed := t.internal(" unindexed")
-	if err := x.writer(f, x.name(&t.def), changed).update(); err != nil {
-		return err
-	}
-	return f.exec("delete from " + changed)
+	return &indexBuild{index: x, hidden: w.lastID.Add(1)}, false, nil
 }
 
 // searchTables returns the quoted names of the table's full-text index and of one that is being built. The caller holds
@@ -156,25 +131,25 @@ func (t *table) searchTables() (names []string) {
 	if t.dropped {
 		return nil
 	}
-	if _, search := t.names(&t.def); len(t.def.Spec.Search) > 0 {
-		names = append(names, search)
+	if len(t.def.Spec.Search) > 0 {
+		names = append(names, t.names.search)
 	}
 	for _, b := range t.builds {
-		if _, isSearch := b.index.(searchIndex); isSearch {
-			names = append(names, b.hidden.internal(resource.SearchSuffix))
+		if isSearch(b.index) {
+			names = append(names, internalName(b.hidden, resource.SearchSuffix))
 		}
 	}
 	return names
 }
 
 // indexedColumns returns the columns of each index in the table's definition.
-func (t *table) indexedColumns() (indexes [][]string) {
+func (t *table) indexedColumns() (all [][]string) {
 	for _, entries := range t.def.Spec.Indexes {
 		names := make([]string, len(entries))
 		for i, entry := range entries {
-			names[i], _ = t.indexedColumn(entry)
+			names[i], _ = indexedColumn(t.plan.columns, entry)
 		}
-		indexes = append(indexes, names)
+		all = append(all, names)
 	}
-	return indexes
+	return all
 }

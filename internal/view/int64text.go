@@ -6,13 +6,30 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-func anyMayUseInt64Text(all []*expression) bool {
-	return slices.ContainsFunc(all, func(x *expression) bool { return x.MayUseInt64Text() })
+// mayStoreInt64 reports whether a column has no type, and may receive a 64-bit integer of a state.
+func (p *plan) mayStoreInt64(column int) bool {
+	x := p.valueOf(column)
+	return x != nil && x.mayStoreInt64
 }
 
-// int64Columns returns the values of progress.Int64Columns and progress.StateTextColumns.
-func (t *table) int64Columns() (names, withText []string) {
-	for _, x := range t.plan.values {
+// hasInt64 reports whether such a column has held one, and whether it has held only numbers.
+func (p *plan) hasInt64(column int) (has, onlyNumbers bool) {
+	x := p.valueOf(column)
+	has = x != nil && x.hasInt64.Load()
+	return has, has && !x.hasText.Load()
+}
+
+// valueOf returns the expression of a column in a view with states, or nil if the column is built in.
+func (p *plan) valueOf(column int) *expression {
+	if i := column - p.builtins; 0 <= i && i < len(p.values) {
+		return p.values[i]
+	}
+	return nil
+}
+
+// int64Columns returns the names of those columns that have held such an integer, and of those that have held text.
+func (p *plan) int64Columns() (names, withText []string) {
+	for _, x := range p.values {
 		if x.hasInt64.Load() {
 			names = append(names, x.name)
 		}
@@ -23,11 +40,11 @@ func (t *table) int64Columns() (names, withText []string) {
 	return names, withText
 }
 
-// loadInt64Columns restores what int64Columns has returned.
-func (t *table) loadInt64Columns() {
-	for _, x := range t.plan.values {
-		x.hasInt64.Store(slices.Contains(t.progress.Int64Columns, x.name))
-		x.hasText.Store(slices.Contains(t.progress.StateTextColumns, x.name))
+// restoreInt64Columns restores what Int64Columns has returned.
+func (p *plan) restoreInt64Columns(names, withText []string) {
+	for _, x := range p.values {
+		x.hasInt64.Store(slices.Contains(names, x.name))
+		x.hasText.Store(slices.Contains(withText, x.name))
 	}
 }
 

@@ -16,20 +16,20 @@ import (
 const itemIndexColumn = 3
 
 // replaceItems applies a change that replaces a stream's list to the rows and their history.
-func (t *table) replaceItems(f *file, versions *versionWriter, c *change) error {
-	changed, removed, err := t.compareItems(f, c)
+func (t *table) replaceItems(db *writeConn, versions *versionWriter, c *change) error {
+	changed, removed, err := t.compareItems(db, c)
 	if err != nil || len(changed)+len(removed) == 0 {
 		return err
 	}
 	for _, index := range removed {
-		if err := f.exec("delete from "+t.name()+" where key = ? and item_index = ?", c.key, index); err != nil {
+		if err := db.exec("delete from "+t.names.rows+" where key = ? and item_index = ?", c.key, index); err != nil {
 			return err
 		}
 	}
 	indexes := slices.Sorted(maps.Keys(changed))
 	for _, index := range indexes {
 		t.observeValues(changed[index])
-		if err := f.exec(t.upsert(""), changed[index]...); err != nil {
+		if err := db.exec(t.upsert(""), changed[index]...); err != nil {
 			return err
 		}
 	}
@@ -38,12 +38,12 @@ func (t *table) replaceItems(f *file, versions *versionWriter, c *change) error 
 
 // compareItems returns those rows of a change that are new or differ from the stored ones, by item_index. removed lists
 // the stored items that the change lacks.
-func (t *table) compareItems(f *file, c *change) (changed map[int64][]any, removed []int64, err error) {
+func (t *table) compareItems(db *writeConn, c *change) (changed map[int64][]any, removed []int64, err error) {
 	changed = make(map[int64][]any, len(c.rows))
 	for _, row := range c.rows {
 		changed[row[itemIndexColumn].(int64)] = row
 	}
-	err = f.query("select * from "+t.name()+" where key = ?", func(stored *sqlite.Stmt) error {
+	err = db.query("select * from "+t.names.rows+" where key = ?", func(stored *sqlite.Stmt) error {
 		index := stored.Column(itemIndexColumn).Int()
 		if row := changed[index]; row == nil {
 			removed = append(removed, index)
@@ -59,8 +59,8 @@ func (t *table) compareItems(f *file, c *change) (changed map[int64][]any, remov
 func (w *versionWriter) writeItems(c *change, indexes []int64) error {
 	const listed = " and item_index in (select value from json_each(?))"
 	list, _ := json.Marshal(indexes) // cannot fail
-	if err := w.f.exec(w.end+listed, c.key, c.time(), c.offset, string(list)); err != nil {
+	if err := w.db.exec(w.end+listed, c.key, c.time(), c.offset, string(list)); err != nil {
 		return err
 	}
-	return w.f.exec(w.add+listed, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd), string(list))
+	return w.db.exec(w.add+listed, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd), string(list))
 }

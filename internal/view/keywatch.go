@@ -39,10 +39,10 @@ type watchedTable struct {
 	warnings         []notice.Notice
 }
 
-// WatchKey returns the watch of a key, for Request.Key. The caller must pass it to UnwatchKey.
-func (s *Store) WatchKey(key string) (w *KeyWatch) {
-	s.tables.update(func() {
-		byKey := s.tables.watches.byKey
+// WatchKey returns the watch of a key. The caller must pass it to UnwatchKey.
+func (s *tableSet) WatchKey(key string) (w *KeyWatch) {
+	s.update(func() {
+		byKey := s.watches.byKey
 		if byKey[key] == nil {
 			byKey[key] = &KeyWatch{key: key, writes: map[string]uint64{}, written: make(chan struct{})}
 		}
@@ -54,11 +54,11 @@ func (s *Store) WatchKey(key string) (w *KeyWatch) {
 }
 
 // UnwatchKey undoes WatchKey.
-func (s *Store) UnwatchKey(w *KeyWatch) {
-	s.tables.update(func() {
+func (s *tableSet) UnwatchKey(w *KeyWatch) {
+	s.update(func() {
 		w.queries--
 		if w.queries == 0 {
-			delete(s.tables.watches.byKey, w.key)
+			delete(s.watches.byKey, w.key)
 			wakeAll(&w.written)
 		}
 	})
@@ -83,7 +83,7 @@ func (ws *keyWatches) record(u *update) {
 
 // valueKinds changes when a column without a type receives a new kind of value, which affects comparisons in all rows.
 func (t *table) valueKinds() [4]int {
-	withInt64, withText := t.int64Columns()
+	withInt64, withText := t.plan.int64Columns()
 	notations := 0
 	for _, held := range t.textNotations() {
 		notations += int(held) // the sum grows with each new one
@@ -93,20 +93,19 @@ func (t *table) valueKinds() [4]int {
 
 // notifyKeyWatches wakes all live queries by key if more than single keys has changed since the last call. The caller
 // holds the write lock.
-func (s *Store) notifyKeyWatches() {
-	ws := &s.tables.watches
+func (s *tableSet) notifyKeyWatches() {
+	ws := &s.watches
 	if len(ws.byKey) == 0 {
 		return
 	}
-	isGeneral := ws.catalog != s.Catalog() || ws.probes != s.prober.findings.count
-	ws.catalog, ws.probes = s.Catalog(), s.prober.findings.count
-	for _, t := range s.tables.all {
+	isGeneral := ws.catalog != s.catalog() || ws.probes != s.o.Probes()
+	ws.catalog, ws.probes = s.catalog(), s.o.Probes()
+	for _, t := range s.all {
 		seen := &t.watched
 		if !t.def.Serving || (!isGeneral && seen.changes == t.changes) {
 			continue
 		}
-		alone := &Snapshot{store: s, tables: []*table{t}, stale: true}
-		warnings := alone.assess(true, noDifferences).warnings
+		warnings := s.o.Warnings(t)
 		unkeyed := t.changes - seen.keyed
 		isGeneral = isGeneral || unkeyed != seen.unkeyed || !slices.Equal(warnings, seen.warnings)
 		seen.changes, seen.unkeyed, seen.warnings = t.changes, unkeyed, warnings
@@ -116,15 +115,24 @@ func (s *Store) notifyKeyWatches() {
 	}
 }
 
-// countChanges counts the transactions that may have changed the rows that the query reads. The caller holds the read
-// lock.
-func (n *Snapshot) countChanges() (changes uint64) {
-	for _, t := range n.tables {
-		if n.key == nil {
+// countChanges counts the transactions that may have changed the rows of some tables or, unless key is nil, the rows of
+// that key. The caller holds the read lock.
+func countChanges(some []*table, key *KeyWatch) (changes uint64) {
+	for _, t := range some {
+		if key == nil {
 			changes += t.changes
 		} else {
-			changes += t.changes - t.watched.keyed + n.key.writes[t.def.Name]
+			changes += t.changes - t.watched.keyed + key.writes[t.def.Name]
 		}
 	}
 	return changes
+}
+
+// isUnwatched reports whether the watch has stopped counting. The caller holds the read lock.
+func (w *KeyWatch) isUnwatched() bool { return w.queries == 0 }
+
+// keySignals returns channels that are closed by the next write of a key, and by the next change that may affect any key.
+func (s *tableSet) keySignals(w *KeyWatch) (written, general <-chan struct{}) {
+	s.inspect(func() { written, general = w.written, s.watches.general })
+	return written, general
 }

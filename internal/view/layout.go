@@ -2,6 +2,7 @@ package view
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -71,6 +72,33 @@ func (c *sourceColumn) at(offset uint64) columnChange {
 		}
 	}
 	return found
+}
+
+// expand adds the columns of the captured table to a view, without values, and adapts its indexes. l may be nil.
+func (l *layout) expand(v *resource.View) {
+	columns := map[string]resource.ViewColumn{}
+	maps.Copy(columns, v.Columns)
+	names := l.namesIn(v)
+	for i, name := range names {
+		columns[name] = resource.ViewColumn{Type: l.Columns[i].Type}
+	}
+	if len(columns) > 0 {
+		v.Columns = columns
+	}
+	// As in the source database, an index disappears with its column.
+	isGone := func(name string) bool {
+		_, exists := columns[name]
+		return !exists && !slices.Contains(v.BuiltinColumns(), name)
+	}
+	v.Indexes = slices.DeleteFunc(v.Indexes, func(index []string) bool { return slices.ContainsFunc(index, isGone) })
+	v.Indexes = l.indexes(v.Indexes, names)
+	v.Search = slices.DeleteFunc(v.Search, isGone)
+	if len(v.Indexes) == 0 { // as after decoding
+		v.Indexes = nil
+	}
+	if len(v.Search) == 0 {
+		v.Search = nil
+	}
 }
 
 // namesIn returns the names that the columns have in a view. l may be nil.
@@ -239,9 +267,9 @@ func (l *layout) indexes(declared [][]string, names []string) [][]string {
 	return all
 }
 
-// indexedColumn splits an entry of an index in the table's definition into a column's name and a COLLATE clause.
-func (t *table) indexedColumn(entry string) (name, collate string) {
-	if slices.ContainsFunc(t.plan.columns, func(c Column) bool { return c.Name == entry }) {
+// indexedColumn splits an entry of an index of an expanded view into a column's name and a COLLATE clause.
+func indexedColumn(columns []Column, entry string) (name, collate string) {
+	if slices.ContainsFunc(columns, func(c Column) bool { return c.Name == entry }) {
 		return entry, ""
 	}
 	name = strings.TrimSuffix(entry, paddedSuffix)

@@ -3,7 +3,6 @@ package view
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -18,7 +17,7 @@ func (t *table) hasLegacyRows() bool {
 // lacksInt64Text reports whether a table must be built again, because it may have rows for which the 64-bit integers of
 // Protobuf states were only numbers, as in release 0.5. An expression that needed their text has either failed, or is
 // one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns. The caller holds the read lock.
-func (t *table) lacksInt64Text(states States) bool {
+func (t *table) lacksInt64Text() bool {
 	p := &t.progress
 	if p.Int64Text && !p.Unmarked {
 		return false
@@ -26,14 +25,14 @@ func (t *table) lacksInt64Text(states States) bool {
 	if !t.plan.mayUseInt64Text && p.Errors == 0 && !t.mayHaveInt64Columns() {
 		return false
 	}
-	d := t.def.deployment(states)
+	d := t.def.deployment(t.o.States)
 	return d.HasProtobufStates && !d.HasUnmarkedStates
 }
 
 // mayHaveInt64Columns reports whether a column without a type has held a number that may come from a state.
 func (t *table) mayHaveInt64Columns() bool {
-	for i, x := range t.plan.values {
-		if x.mayStoreInt64 && !t.onlyText[t.plan.builtins+i].Load() {
+	for i := range t.onlyText {
+		if t.plan.mayStoreInt64(i) && !t.onlyText[i].Load() {
 			return true
 		}
 	}
@@ -45,12 +44,12 @@ const refusedZoneName = `*[0-9Z][[]*does not fit the type timestamp*`
 
 // loadZoneNames sets progress.ZoneNames for a table of an earlier release, unless that may have refused a time with a
 // zone name. Such a table is built again, so that it agrees with the tables that other nodes build.
-func (t *table) loadZoneNames(f *file) error {
+func (t *table) loadZoneNames(db *writeConn) error {
 	p := &t.progress
 	if p.ZoneNames {
 		return nil
 	}
-	parsesTimes := slices.ContainsFunc(t.plan.expressions, func(x *expression) bool { return x.ParsesTimes() })
+	parsesTimes := t.plan.parsesTimes()
 	if parsesTimes && (p.Errors > 0 || p.Unmatched > 0) {
 		return nil
 	}
@@ -58,11 +57,11 @@ func (t *table) loadZoneNames(f *file) error {
 	if parsesTimes {
 		pattern = "*" // the progress does not count the errors of past versions
 	}
-	rows := t.name()
+	rows := t.names.rows
 	if t.history {
-		rows = t.historyName(&t.def)
+		rows = t.names.history
 	}
-	refused, err := f.integer(
+	refused, err := db.integer(
 		"select exists (select 1 from "+rows+" where _error is not null and _error glob ?)", pattern)
 	p.ZoneNames = refused == 0
 	return err
@@ -70,8 +69,8 @@ func (t *table) loadZoneNames(f *file) error {
 
 // needsRepair reports whether a table must be built again, because an earlier release may have computed wrong rows. The
 // caller holds the read lock.
-func (t *table) needsRepair(states States) bool {
-	return !t.progress.ZoneNames || t.lacksInt64Text(states)
+func (t *table) needsRepair() bool {
+	return !t.progress.ZoneNames || t.lacksInt64Text()
 }
 
 // inferVersions completes the progress of a table that release 32ad92ea has written. After a rollback, that release
@@ -88,7 +87,7 @@ func (t *table) inferVersions() {
 }
 
 // findTextColumns scans a table that an earlier release has written, and saves the result.
-func (t *table) findTextColumns(f *file) ([]int, error) {
+func (t *table) findTextColumns(db *writeConn) ([]int, error) {
 	untyped := t.textColumns()
 	if len(untyped) == 0 {
 		return nil, nil
@@ -98,7 +97,7 @@ func (t *table) findTextColumns(f *file) ([]int, error) {
 		tests = append(tests, "max(typeof("+sqlite.Quote(t.plan.columns[i].Name)+") not in ('text', 'null'))")
 	}
 	columns := []int{}
-	err := f.conn.Query("select "+strings.Join(tests, ", ")+" from "+t.name(), func(row *sqlite.Stmt) error {
+	err := db.raw().Query("select "+strings.Join(tests, ", ")+" from "+t.names.rows, func(row *sqlite.Stmt) error {
 		for at, i := range untyped {
 			if row.Column(at).Int() == 0 {
 				columns = append(columns, i)
@@ -109,76 +108,43 @@ func (t *table) findTextColumns(f *file) ([]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	return columns, f.setProgress(t, "text_columns", columns)
+	return columns, t.setProgress(db, "text_columns", columns)
 }
 
 // measureLegacyTables measures the tables that an earlier release has written.
-func (a analyzer) measureLegacyTables(ctx context.Context) (err error) {
-	var tables []*table
-	a.tables.inspect(func() {
-		tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return t.progress.Base != nil })
-	})
-	for _, t := range tables {
-		measure := func(conn *sqlite.Conn) error { return a.measure(conn, t) }
-		err = errors.Join(err, a.readers.read(ctx, a.file, measure))
-		a.tables.publish(func() {}) // the status may be waiting
+func (w *writer) measureLegacyTables(ctx context.Context) (err error) {
+	for _, t := range w.set.filter(func(t *table) bool { return t.progress.Base == nil }) {
+		measure := func(conn *sqlite.Conn) error { return w.measure(conn, t) }
+		err = errors.Join(err, w.file.read(ctx, measure))
+		w.set.publish(func() {}) // the status may be waiting
 	}
 	return err
 }
 
 // scanLegacyDates observes the rows and versions that an earlier release has written. Queries and writes continue.
-func (a analyzer) scanLegacyDates(ctx context.Context) (err error) {
-	var tables []*table
-	a.tables.inspect(func() { tables = slices.Clone(a.tables.all) })
-	for _, t := range tables {
-		if t.plan.needsDateScan.Load() {
-			err = errors.Join(err, a.saveDates(ctx, t))
-		}
+func (w *writer) scanLegacyDates(ctx context.Context) (err error) {
+	for _, t := range w.set.filter(func(t *table) bool { return t.plan.needsDateScan() }) {
+		err = errors.Join(err, w.saveDates(ctx, t))
 	}
 	return err
 }
 
-// saveDates scans a table, and saves the kinds of its dates.
-func (a analyzer) saveDates(ctx context.Context, t *table) error {
-	f := a.file
-	f.mu.Lock()
-	def := t.def
-	alterations := t.statistics.alterations
-	f.mu.Unlock()
-	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) error { return t.scanDates(conn, &def) })
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped || t.statistics.alterations != alterations { // another table may have had the name
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	a.tables.publish(func() {
-		t.plan.needsDateScan.Store(false)
-		t.changes++ // live queries lose their warnings
-	})
-	return f.setProgress(t, "dates", t.plan.heldDates())
-}
-
-// scanDates observes all rows and versions of a table under a definition.
-func (t *table) scanDates(conn *sqlite.Conn, d *definition) error {
-	p := t.plan
-	columns := p.dateColumns()
-	var names []string
-	for _, i := range columns {
-		names = append(names, sqlite.Quote(p.columns[p.builtins+i].Name))
-	}
-	from := "select " + strings.Join(names, ", ") + " from "
-	rows, _ := t.names(d)
-	query := from + rows
+// saveDates scans all rows and versions of a table, and saves the kinds of their dates.
+func (w *writer) saveDates(ctx context.Context, t *table) error {
+	var s scan
+	w.file.inspect(func() { s = t.beginScan() })
+	columns, observe := t.plan.dateScan()
+	from := "select " + sqlite.QuoteList(columns) + " from "
+	query := from + s.names.rows
 	if t.history {
-		query += " union all " + from + t.historyName(d)
+		query += " union all " + from + s.names.history
 	}
-	return conn.Query(query, func(row *sqlite.Stmt) error {
-		for at, i := range columns {
-			p.observeDates(i, string(row.Column(at).Bytes()))
-		}
-		return nil
+	err := w.file.read(ctx, func(conn *sqlite.Conn) error { return conn.Query(query, observe) })
+	return w.endScan(s, err, func(db *writeConn) error {
+		w.set.publish(func() {
+			t.plan.endDateScan()
+			t.changes++ // live queries lose their warnings
+		})
+		return t.setProgress(db, "dates", t.plan.heldDates())
 	})
 }

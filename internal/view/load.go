@@ -7,23 +7,42 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-func (f *file) loadTables(o *Options) (tables []*table, err error) {
-	err = f.conn.Query(`select id, definition, progress from "@tables" order by id`, func(row *sqlite.Stmt) error {
+// load returns the tables that an earlier run has left in the file, for Install.
+func (w *writer) load() (all []*table, err error) {
+	err = w.file.withConn(func(db *writeConn) error {
+		statisticsTables, err := db.integer("select count(*) from sqlite_schema where name = 'sqlite_stat1'")
+		if err != nil {
+			return err
+		}
+		w.hasStatistics = statisticsTables > 0
+		all, err = w.loadTables(db)
+		if err != nil {
+			return err
+		}
+		w.residue = true // the earlier run may have ended before a wipe
+		w.loadWipe(db, all)
+		return nil
+	})
+	return all, err
+}
+
+func (w *writer) loadTables(db *writeConn) (all []*table, err error) {
+	err = db.raw().Query(`select id, definition, progress from "@tables" order by id`, func(row *sqlite.Stmt) error {
 		var d definition
 		if err := json.Unmarshal(row.Column(1).Bytes(), &d); err != nil {
 			return err
 		}
 		id := row.Column(0).Int()
-		f.lastID.Store(id)
+		w.lastID.Store(id)
 		if d.Resource == "" {
-			f.discarded = append(f.discarded, &hiddenTable{id: id, def: d})
+			w.discarded = append(w.discarded, &hiddenTable{id: id, def: d})
 			return nil
 		}
-		t, err := newTable(o, id, d)
+		t, err := newTable(w.set.o, id, d)
 		if err != nil {
 			return err
 		}
-		tables = append(tables, t)
+		all = append(all, t)
 		t.progress.Corrected = false
 		t.progress.Int64Text = false
 		t.progress.ZoneNames = false
@@ -31,23 +50,23 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		t.progress.Cleared = nil
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
-		t.loadInt64Columns()
+		t.plan.restoreInt64Columns(t.progress.Int64Columns, t.progress.StateTextColumns)
 		t.loadCounts()
-		t.loadDates()
+		t.plan.restoreDates(t.progress.Dates)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range tables {
-		if err := errors.Join(t.loadZoneNames(f), t.findOutdatedIndexes(f)); err != nil {
+	for _, t := range all {
+		if err := errors.Join(t.loadZoneNames(db), t.findOutdatedIndexes(db)); err != nil {
 			return nil, err
 		}
 	}
-	for _, t := range tables { // earlier releases lacked the text columns, and results do not depend on them
-		if err := errors.Join(t.loadTextColumns(f), t.loadTextNotations(f)); err != nil {
-			o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
+	for _, t := range all { // earlier releases lacked the text columns, and results do not depend on them
+		if err := errors.Join(t.loadTextColumns(db), t.loadTextNotations(db)); err != nil {
+			w.set.o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
 		}
 	}
-	return tables, nil
+	return all, nil
 }

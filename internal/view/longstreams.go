@@ -18,11 +18,11 @@ var errLongStream = errors.New("a deleted stream has too many rows for one trans
 // rowSet selects the stored rows or versions of one stream that a change deletes or ends.
 type rowSet struct {
 	*change
-	of indexedTable
+	ofHistory bool // as opposed to the rows
 }
 
 // rowSets returns the sets of unlimited size that changes delete or end.
-func (t *table) rowSets(changes []change) (sets []rowSet) {
+func rowSets(t *table, changes []change) (sets []rowSet) {
 	seen := map[string]bool{}
 	for i := range changes {
 		c := &changes[i]
@@ -30,11 +30,11 @@ func (t *table) rowSets(changes []change) (sets []rowSet) {
 			continue
 		}
 		seen[c.key] = true
-		if t.plan.perEvent || t.plan.split != nil {
-			sets = append(sets, rowSet{c, ofRows})
+		if t.plan.perEvent || t.plan.isSplit() {
+			sets = append(sets, rowSet{change: c})
 		}
 		if t.history {
-			sets = append(sets, rowSet{c, ofHistory})
+			sets = append(sets, rowSet{change: c, ofHistory: true})
 		}
 	}
 	return sets
@@ -42,9 +42,9 @@ func (t *table) rowSets(changes []change) (sets []rowSet) {
 
 // rowids returns the quoted name of the set's table, and a query for its rowids that takes the key and a limit.
 func (s rowSet) rowids(t *table) (name, query string) {
-	name, index, condition := t.name(), t.internal(" key"), "key = ?1"
-	if s.of == ofHistory {
-		name, index = t.historyName(&t.def), t.internal(" history key")
+	name, index, condition := t.names.rows, t.internal(" key"), "key = ?1"
+	if s.ofHistory {
+		name, index = t.names.history, t.internal(" history key")
 	}
 	if s.endsVersions() {
 		condition += fmt.Sprint(" and _to = ", int64(openEnd))
@@ -52,24 +52,24 @@ func (s rowSet) rowids(t *table) (name, query string) {
 	return name, "select rowid from " + name + " indexed by " + index + " where " + condition + " limit ?2"
 }
 
-func (s rowSet) endsVersions() bool { return s.of == ofHistory && !s.purge }
+func (s rowSet) endsVersions() bool { return s.ofHistory && !s.purge }
 
 // shrink deletes or ends up to limit rows of the set, and returns their number.
-func (s rowSet) shrink(f *file, t *table, limit int64) (n int64, err error) {
+func (s rowSet) shrink(db *writeConn, t *table, limit int64) (n int64, err error) {
 	name, rowids := s.rowids(t)
 	where := " where rowid in (" + rowids + ")"
 	if s.endsVersions() {
-		err = f.exec("update "+name+" set valid_to = ?3, _to = ?4"+where, s.key, limit, s.time(), s.offset)
+		err = db.exec("update "+name+" set valid_to = ?3, _to = ?4"+where, s.key, limit, s.time(), s.offset)
 	} else {
-		err = f.exec("delete from "+name+where, s.key, limit)
+		err = db.exec("delete from "+name+where, s.key, limit)
 	}
-	return f.conn.Changes(), err
+	return db.raw().Changes(), err
 }
 
 // shrinkLongStreams deletes or ends the stored rows that changes would, if they are too many for one transaction. It
 // returns the streams that it has marked as dirty, which the commit of the changes may mark as clean.
 func (r *runner) shrinkLongStreams(t *table, changes []change) (dirty []string, err error) {
-	sets := t.rowSets(changes)
+	sets := rowSets(t, changes)
 	limit := int64(stepsPerDeletion * r.o.Batching.StepRows)
 	tooMany, err := r.exceedsRows(t, sets, limit)
 	if err != nil || !tooMany {
@@ -84,8 +84,8 @@ func (r *runner) shrinkLongStreams(t *table, changes []change) (dirty []string, 
 	for len(sets) > 0 {
 		pending := sets
 		sets = nil // the writer skips a table that has been dropped
-		write := func(f *file) (err error) {
-			sets, err = t.shrinkSets(f, r.shard, pending, limit)
+		write := func(db *writeConn) (err error) {
+			sets, err = shrinkSets(db, t, r.shard, pending, limit)
 			return err
 		}
 		if err := r.commit(&update{t: t, write: write, advance: setDirty, removes: pending[0].purge}); err != nil {
@@ -97,12 +97,12 @@ func (r *runner) shrinkLongStreams(t *table, changes []change) (dirty []string, 
 }
 
 // shrinkSets deletes or ends up to limit rows, and returns the sets that may have more.
-func (t *table) shrinkSets(f *file, shard uint32, sets []rowSet, limit int64) ([]rowSet, error) {
+func shrinkSets(db *writeConn, t *table, shard uint32, sets []rowSet, limit int64) ([]rowSet, error) {
 	for i, s := range sets {
-		if err := t.markDirty(f, shard, s.key); err != nil {
+		if err := markDirty(db, t, shard, s.key); err != nil {
 			return nil, err
 		}
-		n, err := s.shrink(f, t, limit)
+		n, err := s.shrink(db, t, limit)
 		if err != nil || n == limit {
 			return sets[i:], err
 		}
@@ -116,10 +116,10 @@ func (r *runner) exceedsRows(t *table, sets []rowSet, limit int64) (bool, error)
 	if len(sets) == 0 {
 		return false, nil
 	}
-	err := r.writer.read(t, func(f *file) error {
+	err := r.writer.read(t, func(db *writeConn) error {
 		for i := 0; i < len(sets) && limit >= 0; i++ {
 			_, rowids := sets[i].rowids(t)
-			n, err := f.integer("select count(*) from ("+rowids+")", sets[i].key, limit+1)
+			n, err := db.integer("select count(*) from ("+rowids+")", sets[i].key, limit+1)
 			if err != nil {
 				return err
 			}

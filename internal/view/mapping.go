@@ -48,6 +48,9 @@ type change struct {
 // time returns the stored form of the change's recorded time.
 func (c *change) time() string { return sqlite.Timestamp(time.Unix(0, c.recorded)) }
 
+// sets reports whether the change writes one of Plan.OwnColumns, as opposed to leaving it unchanged.
+func (c *change) sets(column int) bool { return c.missing == "" || c.missing[column] == 0 }
+
 // mapper computes the changes of events. It is not safe for concurrent use.
 type mapper struct {
 	*plan

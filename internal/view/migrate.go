@@ -11,55 +11,63 @@ import (
 type assignment struct {
 	t   *table
 	def definition
-	// isNew is set if the table is not in the file yet.
+	// isNew is set if the table is not in the file yet; see Writer.NewTable.
 	isNew bool
 	indexPlan
 }
 
-// migrate makes the assigned tables the only ones, in one transaction.
-func (r *reconciler) migrate(all []assignment) error {
-	tables := make([]*table, len(all))
+// newTable returns a table for an assignment, which has yet to be created. The caller may hold the read lock.
+func (w *writer) newTable(d definition) (*table, error) {
+	return newTable(w.set.o, w.lastID.Add(1), d)
+}
+
+// migrate makes the assigned tables the only ones, in one transaction. If that changes anything, it calls startRunners
+// like Install. Only the reconciler calls it.
+func (w *writer) migrate(assignments []assignment, startRunners func()) error {
+	hideCollidingHistories(assignments)
+	all := make([]*table, len(assignments))
 	var changed []assignment
-	for i, a := range all {
-		tables[i] = a.t
-		if err := r.planIndexes(&a); err != nil {
+	for i, a := range assignments {
+		all[i] = a.t
+		if err := w.planIndexes(&a); err != nil {
 			return err
 		}
 		if a.isNew || a.changes(a.t) || !reflect.DeepEqual(a.def, a.t.def) {
 			changed = append(changed, a)
 		}
 	}
-	dropped := slices.DeleteFunc(slices.Clone(r.tables.all), func(t *table) bool { return slices.Contains(tables, t) })
+	dropped := slices.DeleteFunc(slices.Clone(w.set.all), func(t *table) bool { return slices.Contains(all, t) })
 	if len(changed)+len(dropped) == 0 {
 		return nil
 	}
-	f := r.tables.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	c := f.newSchemaChange(r.o)
-	return r.tables.transact(f, func() error { return c.migrate(dropped, changed) }, func() {
-		for _, a := range changed {
-			if a.discards(a.t) {
-				f.dropped = append(f.dropped, a.t.erased("")...)
-				f.residue = true
-			}
-			a.t.def = a.def
-			a.t.builds = a.builds
-			a.t.outdated = without(a.t.outdated, a.removed)
-			a.t.changes++
-			clear(a.t.upserts)
-		}
-		for _, t := range dropped {
-			t.dropped = true
-			f.dropped = append(f.dropped, t.erased("")...)
-		}
-		f.residue = f.residue || len(dropped) > 0
-		f.discarded = slices.Concat(f.discarded, c.discarded)
-		r.tables.replace(f, tables)
-		r.scheduler.startNewTables()
-		signal(r.wakeIndexer)
-		signal(r.wakeDropper)
+	return w.file.withConn(func(db *writeConn) error {
+		c := w.newSchemaChange(db)
+		return w.set.transact(db, func() error { return c.migrate(dropped, changed) }, func() {
+			w.applyMigration(dropped, changed)
+			w.discarded = slices.Concat(w.discarded, c.discarded)
+			w.set.replace(w, all)
+			startRunners()
+		})
 	})
+}
+
+// applyMigration changes the tables in memory, after the commit. The caller holds both locks.
+func (w *writer) applyMigration(dropped []*table, changed []assignment) {
+	for _, a := range changed {
+		if a.discards(a.t) {
+			w.dropped = append(w.dropped, a.t.erased("")...)
+			w.residue = true
+		}
+		a.t.define(a.def)
+		a.t.builds = a.builds
+		a.t.outdated = without(a.t.outdated, a.removed)
+		a.t.changes++
+	}
+	for _, t := range dropped {
+		t.dropped = true
+		w.dropped = append(w.dropped, t.erased("")...)
+		w.residue = true
+	}
 }
 
 // hideCollidingHistories keeps a history table under its internal name while a view has its public one. apply prevents

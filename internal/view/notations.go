@@ -40,7 +40,7 @@ func (t *table) textNotations() []sqlite.Notations {
 const maxSampledRows = 10_000
 
 // loadTextNotations restores what textNotations has returned. It samples a table that an earlier release has written.
-func (t *table) loadTextNotations(f *file) error {
+func (t *table) loadTextNotations(db *writeConn) error {
 	if stored := t.progress.TextNotations; len(stored) == len(t.heldText) {
 		for i, held := range stored {
 			t.heldText[i].Store(uint32(held))
@@ -51,8 +51,8 @@ func (t *table) loadTextNotations(f *file) error {
 		if !t.plan.isUntyped(i) {
 			continue
 		}
-		sql := fmt.Sprintf("select %s from %s limit %d", sqlite.Quote(c.Name), t.name(), maxSampledRows)
-		err := f.conn.Query(sql, func(row *sqlite.Stmt) error {
+		sql := fmt.Sprintf("select %s from %s limit %d", sqlite.Quote(c.Name), t.names.rows, maxSampledRows)
+		err := db.raw().Query(sql, func(row *sqlite.Stmt) error {
 			if v := row.Column(0); v.Kind() == sqlite.Text {
 				t.observeText(i, v.Text())
 			}

@@ -3,6 +3,8 @@ package view
 import (
 	"cmp"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/filter"
 )
 
 // presence records whether the fields that an expression reads have existed.
@@ -85,4 +87,14 @@ func (o *stateOrigins) merge(more *stateOrigins) {
 	o.ConvertedSnapshots = o.ConvertedSnapshots || more.ConvertedSnapshots
 	o.LackedHandler = o.LackedHandler || more.LackedHandler
 	o.LackedHistory = o.LackedHistory || more.LackedHistory
+}
+
+// missingFields returns the expressions that have been evaluated, and have never found a field that they read.
+func (p *plan) missingFields(o *observations) (missing []*filter.Value) {
+	for i, x := range p.expressions {
+		if i < len(o.Fields) && o.Fields[i] == alwaysMissing {
+			missing = append(missing, x.Value)
+		}
+	}
+	return missing
 }

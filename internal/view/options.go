@@ -2,14 +2,20 @@ package view
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
 // States provides the states of entities.
 type States interface {
+	deployments
 	// After returns an entity's state at a revision, as JSON, from a snapshot or a handler of the given version unless
 	// that is nil. snapshot is the one stored at that revision, or nil. A handler may return an undeclared version.
 	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
@@ -19,12 +25,30 @@ type States interface {
 	Fold(ctx context.Context, kind, key string, revision uint64, version uint32) (state *event.State, stale bool, err error)
 	// IsDueToConversion reports whether such a contradiction comes from old_states.
 	IsDueToConversion(ctx context.Context, kind string, at entity.EntityRevision, version uint32) (bool, error)
-	// Deployment describes the handlers of a kind on all nodes. It does not block.
-	Deployment(kind string) entity.Deployment
-	// DeploymentChanged returns a channel that is closed when the handlers of any kind change.
-	DeploymentChanged() <-chan struct{}
-	// Refolds reports whether states are valid only for one Deployment.FoldID.
-	Refolds() bool
+}
+
+// maintainOptions holds the dependencies of a Reconciler. See view.Options for those without a comment.
+type maintainOptions struct {
+	Meta       resources
+	Router     *router.Router
+	Topic      func(name []byte) (router.Topic, bool)
+	Feed       *feed.Feed
+	Coverage   *coveragelog.Log
+	States     States
+	CheckSpace func() error
+	Logger     *slog.Logger
+	Batching   Batching
+
+	// Dir, Tables and Waiters are shared with the queries.
+	Dir     *directory
+	Tables  *tableSet
+	Waiters *waiters
+
+	// Refresh brings Meta up to date, or fails after a short time.
+	Refresh func(context.Context) error
+	// Probe runs for as long as a file is open, and Reconciled is called after each reconciliation, without a lock.
+	Probe      func(context.Context)
+	Reconciled func(views []resource.Resource)
 }
 
 // signal wakes the goroutine that waits on a channel with a capacity of one.

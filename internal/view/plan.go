@@ -15,35 +15,39 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// plan is a compiled view. It is safe for concurrent use.
+// plan is a compiled view. It is safe for concurrent use, and its exported fields never change.
 type plan struct {
-	topic               string
-	withState, perEvent bool
-	schemas             event.SchemaView
-	types               [][]byte
-	eventVersions       map[string]uint32
-	// columns lists the built-in columns, then those that values computes, then _error.
-	columns  []Column
-	builtins int
-	values   []*expression
+	// These fields repeat those of the resource.
+	topic                         string
+	withState, perEvent, captured bool
+	// columns lists the built-in columns, then those of a captured table, then the view's own, then _error.
+	columns []Column
+	// source lists the columns of the captured table.
+	source []sourceColumn
+	// ofCapturedTable is set if the expressions evidently read the row events of a captured table.
+	ofCapturedTable bool
+	// mayUseInt64Text is set if an expression may depend on the text of a 64-bit integer in a state.
+	mayUseInt64Text bool
+
+	schemas       event.SchemaView
+	types         [][]byte
+	eventVersions map[string]uint32
+	builtins      int           // the number of built-in columns
+	values        []*expression // parallel to the view's own columns, unless it has rules
 	// expressions lists values, followed by those of the fields below that are not nil.
 	expressions          []*expression
 	where, split, delete *expression
 	deletesItems         bool // delete applies to each item
-	ofCapturedTable      bool // see readsRowEvents
-	mayUseInt64Text      bool // see table.lacksInt64Text
 
 	// The remaining fields are set only if the plan folds.
 	rules       []*rule
-	captured    bool
-	source      []sourceColumn // the columns of the captured table, which precede those of values
 	dates       []atomic.Int32 // the typing.Dates of each column in source
 	initial     []any          // the values that a new row starts from
 	columnNames []string
 	columnIndex map[string]int
 
-	// needsDateScan is set while dates does not cover the rows that an earlier release has written.
-	needsDateScan atomic.Bool
+	// hasUnscannedDates is set while dates does not cover the rows that an earlier release has written.
+	hasUnscannedDates atomic.Bool
 }
 
 // expression is one of a view's expressions.
@@ -89,8 +93,8 @@ var (
 	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
 )
 
-func compile(d *definition, schemas event.SchemaView) (p *plan, err error) {
-	v := &d.Spec
+// compile compiles a view. l is nil unless the view is captured and the columns of its table are known.
+func compile(v *resource.View, l *layout, schemas event.SchemaView) (p *plan, err error) {
 	p = &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
 	p.eventVersions = v.EventVersions
 	for _, name := range v.BuiltinColumns() {
@@ -101,13 +105,13 @@ func compile(d *definition, schemas event.SchemaView) (p *plan, err error) {
 	case len(v.Rules) > 0:
 		err = p.compileRules(v)
 	case v.Captured:
-		err = p.compileCaptured(v, d.Layout)
+		err = p.compileCaptured(v, l)
 	default:
 		err = p.compileExpressions(v)
 	}
 	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
 	p.ofCapturedTable = p.readsRowEvents()
-	p.mayUseInt64Text = anyMayUseInt64Text(p.expressions)
+	p.mayUseInt64Text = slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.MayUseInt64Text() })
 	return p, err
 }
 
@@ -204,6 +208,23 @@ func (p *plan) isUnknownVersion(e *eventwire.View) bool {
 
 // folds reports whether rows depend on their previous values.
 func (p *plan) folds() bool { return p.rules != nil || p.captured }
+
+// hasRules reports whether the view has rules.
+func (p *plan) hasRules() bool { return p.rules != nil }
+
+// isSplit reports whether a stream has a row for each item of a list.
+func (p *plan) isSplit() bool { return p.split != nil }
+
+// capturedColumns returns the columns that have the values of Source, with their names in the view.
+func (p *plan) capturedColumns() []Column { return p.columns[p.builtins:][:len(p.source)] }
+
+// ownColumns returns the columns that the view's definition declares.
+func (p *plan) ownColumns() []Column { return p.columns[p.builtins+len(p.source) : len(p.columns)-1] }
+
+// parsesTimes reports whether an expression converts text to a time.
+func (p *plan) parsesTimes() bool {
+	return slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.ParsesTimes() })
+}
 
 // isUntyped reports whether the definition of the view has a column, and declares no type for it.
 func (p *plan) isUntyped(column int) bool {

@@ -23,6 +23,20 @@ func (m *mapper) needsRow(r *record) bool {
 	return len(m.rulesFor(r)) > 0 || string(r.Type) == tabledef.ChangeRefused
 }
 
+// neededRows returns the keys of the rows that the changes of events depend on. The caller passes those that exist to
+// AddRow before it maps the events.
+func (m *mapper) neededRows(records []*record) (keys []string) {
+	for _, e := range records {
+		_, known := m.rows[string(e.Key)]
+		if !known && m.needsRow(e) {
+			key := string(e.Key)
+			m.rows[key] = nil
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // addRow keeps the current row of a statement.
 func (m *mapper) addRow(from *sqlite.Stmt) error {
 	row := make([]any, len(m.columns))

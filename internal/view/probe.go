@@ -65,7 +65,7 @@ func (p *prober) run(ctx context.Context) {
 func (p *prober) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, failed []uint32) {
 	shards := map[uint32]bool{}
 	p.tables.inspect(func() {
-		for _, t := range p.tables.all {
+		for _, t := range p.tables.list() {
 			for shard := range t.lanes {
 				shards[shard] = true
 			}
@@ -106,16 +106,16 @@ func (p *prober) recordFindings(began time.Time, ends map[uint32]feed.Mark, fail
 		}
 		p.findings.leaderless[shard] = since
 	}
-	for _, t := range p.tables.all {
+	for _, t := range p.tables.list() {
 		for shard := range t.lanes {
-			c, end := t.progress.Cursors[shard], ends[shard]
+			c, end := t.cursorIn(shard), ends[shard]
 			hasWork := c.Dirty || c.Offset < end.Offset || c.Removal < end.Removal
 			if !c.Built || !hasWork {
 				continue
 			}
 			work, known := last.pending[tableShard{t, shard}]
 			if !known || !work.describes(t, shard) {
-				work = pendingWork{cursor: c, changes: t.changes, since: time.Now()}
+				work = pendingWork{cursor: c, changes: t.changeCount(), since: time.Now()}
 			}
 			work.frozen = time.Since(work.since) >= probeInterval
 			p.findings.pending[tableShard{t, shard}] = work
@@ -125,7 +125,7 @@ func (p *prober) recordFindings(began time.Time, ends map[uint32]feed.Mark, fail
 
 // describes reports whether the table is still in that state.
 func (w *pendingWork) describes(t *table, shard uint32) bool {
-	return w.cursor == t.progress.Cursors[shard] && w.changes == t.changes
+	return w.cursor == t.cursorIn(shard) && w.changes == t.changeCount()
 }
 
 // isFrozen reports whether a table has had work, but made no progress, for probeInterval. The caller holds the read lock.

@@ -74,12 +74,12 @@ type cursor struct {
 // isSearchCleared reports whether the table has had no removal since the last pass of clearSearch.
 func (p *progress) isSearchCleared() bool { return p.Cleared != nil && *p.Cleared == p.Removals }
 
-// setProgress changes one field of a table's stored progress. The caller holds f.mu.
-func (f *file) setProgress(t *table, field string, value any) error {
+// setProgress changes one field of the table's stored progress.
+func (t *table) setProgress(db *writeConn, field string, value any) error {
 	encoded, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
 	const sql = `update "@tables" set progress = json_set(progress, ?, json(?)) where id = ?`
-	return f.exec(sql, "$."+field, string(encoded), t.id)
+	return db.exec(sql, "$."+field, string(encoded), t.id)
 }

@@ -16,27 +16,21 @@ type readers struct {
 // reader is a read transaction. interrupt may be nil, and must not block.
 type reader struct{ interrupt func(error) }
 
+// add registers a read transaction that has begun.
 func (rs *readers) add(r *reader) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	if rs.open == nil {
+		rs.open = map[*reader]struct{}{}
+	}
 	rs.open[r] = struct{}{}
 }
 
+// remove undoes Add. It may be called more than once.
 func (rs *readers) remove(r *reader) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	delete(rs.open, r)
-}
-
-// read calls visit with a new connection to a file. It can be interrupted like a query.
-func (rs *readers) read(ctx context.Context, f *file, visit func(*sqlite.Conn) error) error {
-	conn, err := sqlite.OpenReadOnly(f.path)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	defer rs.track(ctx, conn)()
-	return visit(conn)
 }
 
 // track lets a connection be interrupted like a query, until release is called.
@@ -51,6 +45,7 @@ func (rs *readers) track(ctx context.Context, conn *sqlite.Conn) (release func()
 	}
 }
 
+// interrupt ends all read transactions with an error.
 func (rs *readers) interrupt(cause error) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -59,4 +54,15 @@ func (rs *readers) interrupt(cause error) {
 			r.interrupt(cause)
 		}
 	}
+}
+
+// read calls visit with a new read-only connection. It takes no lock, and can be interrupted like a query.
+func (f *file) read(ctx context.Context, visit func(*sqlite.Conn) error) error {
+	conn, err := sqlite.OpenReadOnly(f.path)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer f.readers.track(ctx, conn)()
+	return visit(conn)
 }

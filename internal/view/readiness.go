@@ -61,23 +61,23 @@ func (s *Store) localProgress(ctx context.Context, views []string) (*gestav1.Lis
 }
 
 // lagging returns the tables that do not reach the current end of the log within catchUpTimeout. It modifies its argument.
-func (s *Store) lagging(ctx context.Context, tables []*table) []*table {
+func (s *Store) lagging(ctx context.Context, some []*table) []*table {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	marks, err := (&Snapshot{store: s, tables: tables}).targets(ctx, &Request{})
+	marks, err := (&Snapshot{store: s, demand: demand{tables: some}}).targets(ctx, &Request{})
 	if err != nil {
-		return tables
+		return some
 	}
 	hasCaughtUp := func(t *table) bool {
-		alone := &Snapshot{tables: []*table{t}, marks: marks}
+		alone := &Snapshot{demand: demand{tables: []*table{t}, marks: marks}}
 		return !slices.ContainsFunc(t.shards, func(shard uint32) bool { return alone.isBehind(t, shard, true) })
 	}
 	_ = s.tables.await(ctx, func() func() error { // after a timeout, the remaining tables are the result
-		tables = slices.DeleteFunc(tables, hasCaughtUp)
-		if len(tables) > 0 {
+		some = slices.DeleteFunc(some, hasCaughtUp)
+		if len(some) > 0 {
 			return ctx.Err
 		}
 		return nil
 	})
-	return tables
+	return some
 }

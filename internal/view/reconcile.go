@@ -9,33 +9,37 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-const (
-	// reconcileInterval is how often the inputs without notifications are checked: topics and the file.
-	reconcileInterval = 500 * time.Millisecond
-	// refreshTimeout limits the wait for the meta group, where this node's own copy is an acceptable substitute.
-	refreshTimeout = 2 * time.Second
-)
+// reconcileInterval is how often the inputs without notifications are checked: topics and the file.
+const reconcileInterval = 500 * time.Millisecond
+
+// errReplaced ends the queries of a file that is closed while the node continues.
+var errReplaced = errs.New(errs.Unavailable, "the file of the views was replaced during the query; retry")
 
 // reconciler makes the tables match the resources. It alone opens and closes the file, and creates, alters and drops
-// tables.
+// tables. It starts all other goroutines of this package.
 type reconciler struct {
-	o        *Options
-	tables   *tableSet
-	dir      *directory
-	readers  *readers
-	waiters  *waiters
-	comparer *comparer
-	prober   *prober
-	reporter *reporter
+	o      *maintainOptions
+	tables *tableSet
 
 	wake      chan struct{}
 	requested atomic.Uint64 // counts the calls of request
-	scheduler *scheduler    // that of the open file
-	// These channels wake the indexer and the dropper of the open file.
+
+	// The remaining fields belong to the open file. writer is nil while there is none.
+	writer                   *writer
+	scheduler                *scheduler
 	wakeIndexer, wakeDropper chan struct{}
 }
 
-// request asks for a reconciliation. One has followed once outcome.request reaches the result.
+// newReconciler returns a reconciler without a file. The caller calls Resume, and then Run.
+func newReconciler(o maintainOptions) *reconciler {
+	o.Batching = o.Batching.withDefaults()
+	return &reconciler{o: &o, tables: o.Tables, wake: make(chan struct{}, 1)}
+}
+
+// wakeUp asks for a reconciliation. It does not block.
+func (r *reconciler) wakeUp() { signal(r.wake) }
+
+// request is like Wake. A reconciliation has followed once Outcome.Request reaches the result.
 func (r *reconciler) request() uint64 {
 	request := r.requested.Add(1)
 	signal(r.wake)
@@ -45,12 +49,12 @@ func (r *reconciler) request() uint64 {
 // run reconciles until ctx is done, and then closes the file. Without views, it only waits for a resource to change.
 func (r *reconciler) run(ctx context.Context) {
 	// Until the first refresh, the local metadata may be older than the file, and must not cause tables to be dropped.
-	refreshed := r.tables.file == nil
+	refreshed := r.writer == nil
 	var deployed <-chan struct{}
 	for ctx.Err() == nil {
 		var err error
 		if !refreshed {
-			err = refreshMeta(ctx, r.o.Meta)
+			err = r.o.Refresh(ctx)
 		}
 		requested := r.requested.Load()
 		views, _, changed := r.o.Meta.Resources(resource.KindView)
@@ -61,20 +65,19 @@ func (r *reconciler) run(ctx context.Context) {
 		if deployed != lastDeployed && r.o.States.Refolds() {
 			r.tables.publish(func() {}) // queries wait for the check of a fold, after which no table may change
 		}
-		r.tables.updateStartedViews(r.o)
+		r.tables.updateStartedViews()
 		if refreshed = err == nil; refreshed {
 			err = errs.Guard(func() error { return r.reconcile(ctx, views) })
 		}
 		if err != nil && refreshed && ctx.Err() == nil {
-			r.o.Logger.Error("cannot update the views; retrying", "dir", r.o.Dir, "error", err)
+			r.o.Logger.Error("cannot update the views; retrying", "dir", r.o.Dir.path, "error", err)
 		}
 		if last := &r.tables.outcome; err != nil || last.failure != nil || requested != last.request {
 			r.tables.publish(func() { last.failure, last.request = err, requested })
 		}
-		r.reporter.updateProblems(views)
-		r.comparer.expireDifferences()
+		r.o.Reconciled(views)
 		var tick <-chan time.Time
-		if len(views) > 0 || r.tables.file != nil || err != nil {
+		if len(views) > 0 || r.writer != nil || err != nil {
 			tick = time.After(reconcileInterval)
 		}
 		select {
@@ -90,24 +93,24 @@ func (r *reconciler) run(ctx context.Context) {
 
 // reconcile replaces an unusable file, and creates, alters and drops tables.
 func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) error {
-	if f := r.tables.file; f != nil && len(views) == 0 {
+	if f := r.tables.file(); f != nil && len(views) == 0 {
 		r.closeFile(errReplaced)
 	} else if f != nil {
 		if cause := f.check(); cause != nil {
-			r.dir.reportUnusable(f.path, cause)
+			r.o.Dir.reportUnusable(f.path, cause)
 			r.closeFile(errReplaced)
 		}
 	}
-	strays := r.dir.removeStrays(r.tables.file)
+	strays := r.o.Dir.removeStrays(r.tables.file())
 	if len(views) == 0 {
 		return strays
 	}
-	if r.tables.file == nil {
-		f, err := r.dir.create(ctx)
+	if r.writer == nil {
+		f, err := r.o.Dir.create(ctx)
 		if err != nil {
 			return err
 		}
-		r.install(f, nil)
+		r.install(r.tables.newWriter(f, r.o.Batching.LargePages), nil)
 	}
 	var all []assignment
 	invalid := map[string]error{}
@@ -117,9 +120,8 @@ func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) e
 			invalid[views[i].Name] = err
 		}
 	}
-	hideCollidingHistories(all)
 	r.tables.update(func() { r.tables.outcome.invalid = invalid })
-	if err := r.migrate(all); err != nil {
+	if err := r.writer.migrate(all, r.startWork); err != nil {
 		return err
 	}
 	return strays
@@ -127,49 +129,58 @@ func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) e
 
 // resume installs the file of an earlier run, if there is a usable one, and deletes all others.
 func (r *reconciler) resume(ctx context.Context) {
-	r.tables.updateStartedViews(r.o)
-	f, tables := r.dir.openExisting(ctx)
+	r.tables.updateStartedViews()
+	var w *writer
+	var all []*table
+	f := r.o.Dir.openExisting(ctx, func(f *file) (err error) {
+		w = r.tables.newWriter(f, r.o.Batching.LargePages)
+		all, err = w.load()
+		return err
+	})
 	if f != nil {
-		r.install(f, tables)
+		r.install(w, all)
 	}
-	err := r.dir.removeStrays(f)
+	err := r.o.Dir.removeStrays(f)
 	r.tables.update(func() { r.tables.outcome.failure = err })
 }
 
-// install makes f the open file, and starts the parts that work on it until it is closed.
-func (r *reconciler) install(f *file, tables []*table) {
+// install opens a writer's file to queries, and starts the parts that work on it until it is closed.
+func (r *reconciler) install(w *writer, all []*table) {
+	r.writer = w
 	r.scheduler = &scheduler{
-		o: r.o, tables: r.tables, waiters: r.waiters, reconcile: r.wake, spawn: f.spawn, shared: map[uint32]*runner{},
-		writer: &writer{tables: r.tables, file: f, writing: r.reporter.writing},
+		o: r.o, tables: r.tables, waiters: r.o.Waiters, writer: w, reconcile: r.wake, shared: map[uint32]*runner{},
 	}
-	r.tables.publish(func() {
-		r.tables.replace(f, tables)
-		r.scheduler.startNewTables()
-	})
-	f.spawn(func(ctx context.Context) { f.adoptPages(ctx, r.o.Logger) })
-	f.spawn((&wiper{o: r.o, tables: r.tables, readers: r.readers, file: f}).run)
-	f.spawn(analyzer{logger: r.o.Logger, tables: r.tables, readers: r.readers, file: f}.run)
+	w.install(all, r.scheduler.startNewTables)
+
+	f := w.file
+	erasureWaits := &atomic.Bool{}
 	r.wakeIndexer, r.wakeDropper = make(chan struct{}, 1), make(chan struct{}, 1)
-	f.spawn(indexer{batcher: r.newBatcher(r.wakeIndexer), readers: r.readers, reconcile: r.wake}.run)
-	f.spawn(dropper{r.newBatcher(r.wakeDropper)}.run)
-	f.spawn(r.prober.run)
+	newBatcher := func(wake chan struct{}) *batcher {
+		return &batcher{o: r.o, file: f, erasureWaits: erasureWaits, wake: wake}
+	}
+	f.spawn(func(ctx context.Context) { f.adoptPages(ctx, r.o.Logger) })
+	f.spawn((&wiper{o: r.o, writer: w, file: f, erasureWaits: erasureWaits}).run)
+	f.spawn(func(ctx context.Context) { runAnalyzer(ctx, w, r.o.Logger) })
+	f.spawn(indexer{batcher: newBatcher(r.wakeIndexer), reconcile: r.wake}.run)
+	f.spawn(dropper{batcher: newBatcher(r.wakeDropper), writer: w}.run)
+	f.spawn(r.o.Probe)
 }
 
-func (r *reconciler) newBatcher(wake chan struct{}) *batcher {
-	return &batcher{o: r.o, tables: r.tables, waiters: r.waiters, file: r.tables.file, wake: wake}
+// startWork starts the work that a migration has left to other goroutines. The caller holds the write lock.
+func (r *reconciler) startWork() {
+	r.scheduler.startNewTables()
+	signal(r.wakeIndexer)
+	signal(r.wakeDropper)
 }
 
 // closeFile closes the open file, if there is one, and ends the queries that read it.
 func (r *reconciler) closeFile(cause error) {
-	f := r.tables.file
-	if f == nil {
+	if r.writer == nil {
 		return
 	}
-	r.tables.publish(func() {
-		r.dir.clean.Store(false)
-		r.tables.replace(nil, nil)
-	})
-	r.readers.interrupt(cause)
-	f.close()
-	r.scheduler = nil
+	r.o.Dir.markUnclean() // first, so that a receipt never misses the file
+	r.tables.uninstall()
+	r.o.Dir.readers.interrupt(cause)
+	r.writer.file.close()
+	r.writer, r.scheduler = nil, nil
 }

@@ -14,6 +14,9 @@ import (
 // and then for its own.
 const maxRefreshes = 4
 
+// refreshTimeout limits the wait for the meta group, where this node's own copy is an acceptable substitute.
+const refreshTimeout = 2 * time.Second
+
 // refresher brings this node's metadata up to date for queries, which share its requests to the meta group.
 type refresher struct {
 	meta    Meta
@@ -41,9 +44,17 @@ func (r *refresher) request() <-chan struct{} {
 	defer r.mu.Unlock()
 	if r.next == nil {
 		r.next = make(chan struct{})
-		signal(r.wake)
+		r.signal()
 	}
 	return r.next
+}
+
+// signal wakes a goroutine that is in run.
+func (r *refresher) signal() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
 }
 
 // await waits for the result of request, and reports whether that timed out. It leaves half of the caller's
@@ -89,7 +100,7 @@ func (r *refresher) run(ctx context.Context) {
 			close(done)
 		}
 		if err != nil && retry.Sleep(ctx, probeRetryInterval) == nil {
-			signal(r.wake)
+			r.signal()
 		}
 	}
 }

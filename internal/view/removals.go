@@ -64,12 +64,12 @@ func decodeChunk(sources []change, data []byte) ([]change, error) {
 }
 
 // addSources records the events of changes.
-func (t *table) addSources(f *file, shard uint32, changes []change) error {
+func addSources(db *writeConn, t *table, shard uint32, changes []change) error {
 	insert := "insert into " + t.internal(" sources") + " values (?, ?)"
 	var k chunk
 	for i := range changes {
 		if k.add(&changes[i]); len(k.data) >= chunkBytes || i == len(changes)-1 {
-			if err := f.exec(insert, chunkID(shard, k.last), k.data); err != nil {
+			if err := db.exec(insert, chunkID(shard, k.last), k.data); err != nil {
 				return err
 			}
 			k = chunk{data: k.data[:0]}
@@ -98,7 +98,7 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) (er
 			}
 		}
 	}
-	l := m.lanes[r.shard]
+	l := m.lane
 	l.stall.Advance()
 	l.removalsApplied = time.Now()
 	r.isBatchDue = true
@@ -115,7 +115,7 @@ func (r *runner) hasDueRemovals(m member, end feed.Mark) bool {
 	if m.Removal >= end.Removal {
 		return false
 	}
-	isOverdue := time.Since(m.lanes[r.shard].removalsApplied) > maxRemovalDelay
+	isOverdue := time.Since(m.lane.removalsApplied) > maxRemovalDelay
 	if isOverdue || m.Removal < m.Required {
 		return true
 	}
@@ -173,7 +173,7 @@ func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets 
 		for _, stored := range chunks {
 			sources, err = decodeChunk(sources[:0], stored.data)
 			if err != nil {
-				r.writer.reportCorruption(err)
+				r.writer.file.noteError(err)
 				return err
 			}
 			examined = stored.last
@@ -194,14 +194,14 @@ func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets 
 			continue
 		}
 		removed = slices.DeleteFunc(removed, func(c change) bool { return check.isSuperseded(ctx, &c) })
-		u := &update{t: m.table, removes: true, write: func(f *file) error { return m.invalidate(f, r.shard, rest, removed) }}
+		u := &update{t: m.table, removes: true, write: func(db *writeConn) error { return invalidate(db, m.table, r.shard, rest, removed) }}
 		if len(removed) > 0 {
 			u.advance = setDirty
 		}
 		if err := r.commit(u); err != nil {
 			return err
 		}
-		m.lanes[r.shard].stall.Advance()
+		m.lane.stall.Advance()
 	}
 }
 
@@ -218,24 +218,24 @@ func (r *runner) readChunks(t *table, first uint64) (chunks []chunk, err error) 
 
 // invalidate replaces chunks with what is left of them, and marks the streams of the removed sources as dirty. If the table
 // has one row per event, deleting that row suffices, unless the event had deleted others.
-func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, removed []change) (err error) {
+func invalidate(db *writeConn, t *table, shard uint32, rest map[uint64][]byte, removed []change) (err error) {
 	sources := t.internal(" sources")
 	for id, data := range rest {
 		if len(data) == 0 {
-			err = f.exec("delete from "+sources+" where id = ?", id)
+			err = db.exec("delete from "+sources+" where id = ?", id)
 		} else {
-			err = f.exec("update "+sources+" set events = ? where id = ?", data, id)
+			err = db.exec("update "+sources+" set events = ? where id = ?", data, id)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	deleteRow := "delete from " + t.name() + ` where key = ? and "offset" = ?`
+	deleteRow := "delete from " + t.names.rows + ` where key = ? and "offset" = ?`
 	for _, c := range removed {
 		if t.plan.perEvent && !c.tombstone && !t.history { // a history has no index for single events
-			err = f.exec(deleteRow, c.key, c.offset)
+			err = db.exec(deleteRow, c.key, c.offset)
 		} else {
-			err = t.markDirty(f, shard, c.key)
+			err = markDirty(db, t, shard, c.key)
 		}
 		if err != nil {
 			return err
@@ -244,13 +244,13 @@ func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, remove
 	return nil
 }
 
-func (t *table) markDirty(f *file, shard uint32, key string) error {
-	return f.exec("insert or ignore into "+t.internal(" dirty")+" values (?, ?)", int64(shard), key)
+func markDirty(db *writeConn, t *table, shard uint32, key string) error {
+	return db.exec("insert or ignore into "+t.internal(" dirty")+" values (?, ?)", int64(shard), key)
 }
 
-func (t *table) markClean(f *file, shard uint32, keys []string) error {
+func markClean(db *writeConn, t *table, shard uint32, keys []string) error {
 	for _, key := range keys {
-		if err := f.exec("delete from "+t.internal(" dirty")+" where shard = ? and key = ?", int64(shard), key); err != nil {
+		if err := db.exec("delete from "+t.internal(" dirty")+" where shard = ? and key = ?", int64(shard), key); err != nil {
 			return err
 		}
 	}
@@ -300,7 +300,7 @@ func (r *runner) purgeDirtyStreams(t *table) error {
 		if _, err := r.shrinkLongStreams(t, changes); err != nil {
 			return err
 		}
-		write := func(f *file) error { return t.writeChanges(f, r.shard, changes, nil) }
+		write := func(db *writeConn) error { return t.writeChanges(db, r.shard, changes, nil) }
 		if err := r.commit(&update{t: t, write: write, removes: true}); err != nil {
 			return err
 		}
@@ -351,15 +351,15 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		// Retried streams are not dirty yet, and queries must not see a part of their events.
 		interrupts := done == nil && !m.Dirty
 		advance := func(c *cursor) { c.Dirty = c.Dirty || interrupts }
-		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func(f *file) error {
-			err := m.writeChanges(f, r.shard, all, nil)
+		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func(db *writeConn) error {
+			err := m.writeChanges(db, r.shard, all, nil)
 			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
-				err = m.markDirty(f, r.shard, keys[i])
+				err = markDirty(db, m.table, r.shard, keys[i])
 			}
 			if err != nil {
 				return err
 			}
-			return m.markClean(f, r.shard, done)
+			return markClean(db, m.table, r.shard, done)
 		}})
 	}
 	for _, key := range keys {

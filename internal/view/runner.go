@@ -32,15 +32,13 @@ const (
 	readTimeout = 10 * time.Second
 )
 
-// errBatchTooLarge means that the rows of a batch exceed maxBatchBytes, or that writing them would delay queries.
-var errBatchTooLarge = errors.New("the rows of a batch are too large")
-
 // runner advances tables through one shard. The shard's shared runner advances all tables that are up to date, in one
 // transaction. A table that needs more than that, such as a build, a recomputation or a slow handler, has its own.
 //
-// A runner takes no shared lock. It gets its work from the scheduler, and passes the results to the writer.
+// A runner holds no lock while it reads the log or computes rows. It gets its work from the scheduler, and passes the
+// results to the writer.
 type runner struct {
-	o         *Options
+	o         *maintainOptions
 	scheduler *scheduler
 	writer    *writer
 	shard     uint32
@@ -69,6 +67,18 @@ type runner struct {
 type member struct {
 	*table
 	cursor
+	lane *laneState
+}
+
+// wakeUp implements tables.Runner.
+func (r *runner) wakeUp() { signal(r.wake) }
+
+// expectQuery implements tables.Runner.
+func (r *runner) expectQuery() {
+	wasEager := r.eager.Swap(true)
+	if !wasEager {
+		r.wakeUp()
+	}
 }
 
 func (r *runner) run(ctx context.Context) {
@@ -96,7 +106,7 @@ func (r *runner) run(ctx context.Context) {
 			errs.LogPanic(r.o.Logger, err)
 			r.limit = max(r.limit/2, 1)
 			r.folds.fail()
-			r.scheduler.reportAttempt(members[0].lanes[r.shard], err)
+			r.o.Tables.reportAttempt(members[0].lane.lane, err)
 			_ = backoff.Wait(ctx)
 		case done:
 			if backoff.Reset(); !r.eager.Load() {
@@ -163,13 +173,13 @@ func (r *runner) end(ctx context.Context, members []member) (feed.Mark, error) {
 
 // stepAlone implements step for a table's own runner. The table joins the shared runner once it has caught up.
 func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done bool, err error) {
-	l := m.lanes[r.shard]
+	l := m.lane.lane
 	l.stall.Working("catching up with shard " + strconv.Itoa(int(r.shard)))
-	r.scheduler.reportEnd(l, end)
+	r.o.Tables.reportEnd(l, end)
 	if r.hasDueRemovals(m, end) {
 		return false, r.applyRemovals(ctx, m, end)
 	}
-	if m.newestLayout.Load().lacksSourceTypes() && !m.Dirty {
+	if m.capture.newestLayout.Load().lacksSourceTypes() && !m.Dirty {
 		if err := r.loadSourceTypes(ctx, m); err != nil {
 			return false, err
 		}
@@ -189,7 +199,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 		return false, err
 	}
 	r.folds = foldProgress{}
-	r.scheduler.reportAttempt(l, nil)
+	r.o.Tables.reportAttempt(l, nil)
 	if !done {
 		return false, nil
 	}
@@ -263,7 +273,7 @@ func (r *runner) commit(updates ...*update) error { return r.writer.commit(r.sha
 // mapBatch returns the update that advances a table through a batch.
 func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, error) {
 	if m.plan.captured {
-		if err := r.followDefinitions(ctx, m.table, b.end.Offset); err != nil {
+		if err := r.followDefinitions(ctx, m, b.end.Offset); err != nil {
 			return nil, err
 		}
 		if err := r.o.Coverage.Shard(r.shard).FollowCapture(ctx, m.plan.topic, b.end); err != nil {
@@ -312,14 +322,14 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	}
 	dirty, err := r.shrinkLongStreams(m.table, changes)
 	u.only = changes
-	u.write = func(f *file) error {
-		if err := m.writeChanges(f, r.shard, changes, mustYield); err != nil {
+	u.write = func(db *writeConn) error {
+		if err := m.writeChanges(db, r.shard, changes, mustYield); err != nil {
 			return err
 		}
-		if err := m.markClean(f, r.shard, dirty); err != nil {
+		if err := markClean(db, m.table, r.shard, dirty); err != nil {
 			return err
 		}
-		return m.addSources(f, r.shard, changes)
+		return addSources(db, m.table, r.shard, changes)
 	}
 	return u, err
 }
@@ -348,22 +358,14 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records [
 
 // loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
 func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) error {
-	var keys []string
-	for _, e := range records {
-		_, known := to.rows[string(e.Key)]
-		if !known && to.needsRow(e) {
-			key := string(e.Key)
-			to.rows[key] = nil
-			keys = append(keys, key)
-		}
-	}
+	keys := to.neededRows(records)
 	if len(keys) == 0 {
 		return nil
 	}
-	return r.writer.read(t, func(f *file) error {
-		sql := "select * from " + t.name() + " where key = ?"
+	return r.writer.read(t, func(db *writeConn) error {
+		sql := "select * from " + t.names.rows + " where key = ?"
 		for _, key := range keys {
-			if err := f.query(sql, to.addRow, key); err != nil {
+			if err := db.query(sql, to.addRow, key); err != nil {
 				return err
 			}
 			if to.bytes > budget {

@@ -1,29 +1,53 @@
 package view
 
 import (
-	"context"
 	"math"
 	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event/fallback"
 )
 
-// scheduler assigns each lane of one file to a runner. It is the runners' only access to the table set, apart from
-// their commits.
+// scheduler assigns each lane of one file to a runner. It also answers the runners' questions about the
+// other tables and the waiting queries.
 type scheduler struct {
-	o         *Options
+	o         *maintainOptions
 	tables    *tableSet
 	waiters   *waiters
 	writer    *writer
-	reconcile chan struct{}               // see reconciler.wake
-	spawn     func(func(context.Context)) // see file.spawn
+	reconcile chan struct{} // see reconciler.wake
 
-	shared map[uint32]*runner // by shard; guarded by tableSet.mu
+	// The set's lock guards these fields.
+	shared map[uint32]*runner // by shard
+	lanes  map[*lane]*laneState
 }
 
-// startNewTables starts a runner for each lane that has none. The caller holds the write lock.
+// laneState adds to a lane what only its runner uses. It outlasts a change of the runner.
+type laneState struct {
+	*lane
+
+	removalsApplied time.Time
+	erasedEvents    erasedEvents
+	retries         retryPass
+
+	// The remaining fields concern a captured table.
+	definitions definitionLog
+	caveat      *caveat // the last that watchSources has found, or nil
+	// expiryChecked is the last removal record that watchExpiry has examined.
+	expiryChecked uint64
+	foreignRow    fallback.ForeignRow
+}
+
+// startNewTables starts a runner for each lane that has none, and forgets the lanes of dropped tables. The caller holds
+// the write lock.
 func (s *scheduler) startNewTables() {
-	for _, t := range s.tables.all {
+	known := s.lanes
+	s.lanes = map[*lane]*laneState{}
+	for _, t := range s.tables.list() {
 		for shard, l := range t.lanes {
+			s.lanes[l] = known[l]
 			if l.runner == nil {
+				s.lanes[l] = &laneState{lane: l}
 				l.runner = s.start(shard, false)
 			}
 		}
@@ -36,16 +60,16 @@ func (s *scheduler) start(shard uint32, shared bool) *runner {
 		o: s.o, scheduler: s, writer: s.writer, shard: shard, shared: shared,
 		wake: make(chan struct{}, 1), limit: busyBatchEvents,
 	}
-	s.spawn(r.run)
+	s.writer.file.spawn(r.run)
 	return r
 }
 
 // members returns the tables of a runner.
 func (s *scheduler) members(r *runner) (all []member) {
 	s.tables.inspect(func() {
-		for _, t := range s.tables.all {
-			if l := t.lanes[r.shard]; l != nil && l.runner == r && !t.foreign {
-				all = append(all, member{t, t.progress.Cursors[r.shard]})
+		for _, t := range s.tables.list() {
+			if l := t.lanes[r.shard]; l != nil && l.runner == r && !t.isForeign() {
+				all = append(all, member{t, t.cursorIn(r.shard), s.lanes[l]})
 			}
 		}
 	})
@@ -56,8 +80,8 @@ func (s *scheduler) members(r *runner) (all []member) {
 func (s *scheduler) evict(from *runner, members ...member) {
 	s.tables.update(func() {
 		for _, m := range members {
-			if l := m.lanes[from.shard]; l.runner == from && slices.Contains(s.tables.all, m.table) {
-				l.runner = s.start(from.shard, false)
+			if m.lane.runner == from && slices.Contains(s.tables.list(), m.table) {
+				m.lane.runner = s.start(from.shard, false)
 			}
 		}
 	})
@@ -69,7 +93,7 @@ func (s *scheduler) join(m member, shard uint32) {
 		if s.shared[shard] == nil {
 			s.shared[shard] = s.start(shard, true)
 		}
-		m.lanes[shard].runner = s.shared[shard]
+		m.lane.runner = s.shared[shard]
 		signal(s.shared[shard].wake)
 	})
 }
@@ -111,12 +135,7 @@ func (s *scheduler) isWriterNeeded() bool {
 
 // hasEarlierQuery reports whether a query waits for a table, and needs none of the removals that the table lacks.
 func (s *scheduler) hasEarlierQuery(m member, shard uint32) (has bool) {
-	s.tables.inspect(func() {
-		has = s.waiters.contains(func(n *Snapshot) bool {
-			mark, hasMark := n.marks[shard]
-			return hasMark && mark.Removal <= m.Removal && slices.Contains(n.tables, m.table)
-		})
-	})
+	s.tables.inspect(func() { has = s.waiters.hasQueryBefore(m.table, shard, m.Removal) })
 	return has
 }
 
@@ -126,7 +145,7 @@ func (s *scheduler) sharesStates(m member) (shares bool) {
 		return false
 	}
 	s.tables.inspect(func() {
-		shares = slices.ContainsFunc(s.tables.all, func(t *table) bool {
+		shares = slices.ContainsFunc(s.tables.list(), func(t *table) bool {
 			return t != m.table && t.plan.withState && t.plan.topic == m.plan.topic && !t.built()
 		})
 	})
@@ -135,22 +154,19 @@ func (s *scheduler) sharesStates(m member) (shares bool) {
 
 // stateSource returns how a table obtains the states of its next batch.
 func (s *scheduler) stateSource(m member) (source stateSource) {
-	s.tables.inspect(func() { source = m.stateSource(s.o.States) })
+	s.tables.inspect(func() { source = stateSourceOf(m.table, s.o.States) })
 	return source
 }
 
 // mayRetry reports whether a table may have failed rows, and has a handler to compute them again.
 func (s *scheduler) mayRetry(m member) (may bool) {
-	s.tables.inspect(func() {
-		mayHaveFailed := m.progress.Errors > 0 || m.history // the errors of past versions are not counted
-		may = mayHaveFailed && m.stateSource(s.o.States).hasHandler
-	})
+	s.tables.inspect(func() { may = m.mayHaveErrors() && stateSourceOf(m.table, s.o.States).hasHandler })
 	return may
 }
 
 // reportForeign stops a table that was built from another history of a shard, and has it replaced.
 func (s *scheduler) reportForeign(t *table) {
-	s.tables.publish(func() { t.foreign = true })
+	s.tables.markForeign(t)
 	s.wakeReconciler()
 }
 

@@ -11,16 +11,16 @@ import (
 // schemaChange runs the statements of one transaction that changes the schema. None of them reads or writes more than a
 // small b-tree: large ones arrive complete from an indexBuild, and leave in hidden tables.
 type schemaChange struct {
-	f          *file
-	largePages int
+	w  *writer
+	db *writeConn
 	// discarded lists the hidden tables that the dropper must receive with the commit.
 	discarded []*hiddenTable
 }
 
-// newSchemaChange prepares a change of the schema. The caller holds f.mu.
-func (f *file) newSchemaChange(o *Options) *schemaChange {
-	f.closeStatements()
-	return &schemaChange{f: f, largePages: o.Batching.LargePages}
+// newSchemaChange prepares a change of the schema.
+func (w *writer) newSchemaChange(db *writeConn) *schemaChange {
+	db.closeStatements()
+	return &schemaChange{w: w, db: db}
 }
 
 // migrate drops some tables, and gives others their assignments. A table that gives up a public name first takes its
@@ -56,7 +56,7 @@ func (c *schemaChange) migrate(dropped []*table, changed []assignment) error {
 // assign creates the table of an assignment, or alters it from another definition.
 func (c *schemaChange) assign(a *assignment, from *definition) (err error) {
 	if a.isNew {
-		err = a.t.create(c.f, &a.def)
+		err = a.t.create(c.db, a.t.namesUnder(&a.def))
 	} else {
 		err = c.rename(a.t, from, &a.def)
 	}
@@ -70,25 +70,24 @@ func (c *schemaChange) assign(a *assignment, from *definition) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.f.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), a.t.id)
+	return c.db.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), a.t.id)
 }
 
 // rename changes the names of a table from those of one definition to those of another.
 func (c *schemaChange) rename(t *table, from, to *definition) error {
-	was, wasSearch := t.names(from)
-	name, search := t.names(to)
-	pairs := [][2]string{{was, name}, {t.historyName(from), t.historyName(to)}}
+	was, next := t.namesUnder(from), t.namesUnder(to)
+	pairs := [][2]string{{was.rows, next.rows}, {was.history, next.history}}
 	if len(from.Spec.Search) > 0 {
-		pairs = append(pairs, [2]string{wasSearch, search})
+		pairs = append(pairs, [2]string{was.search, next.search})
 	}
 	for _, pair := range pairs {
 		if pair[0] == pair[1] {
 			continue
 		}
-		if err := c.f.conn.Exec("alter table " + pair[0] + " rename to " + pair[1]); err != nil {
+		if err := c.db.raw().Exec("alter table " + pair[0] + " rename to " + pair[1]); err != nil {
 			return err
 		}
-		if err := t.resetStatistics(c.f, pair[0], pair[1]); err != nil {
+		if err := c.w.resetStatistics(c.db, t, pair[0], pair[1]); err != nil {
 			return err
 		}
 	}
@@ -97,14 +96,15 @@ func (c *schemaChange) rename(t *table, from, to *definition) error {
 
 // changeIndexes drops and adds the indexes of an assignment, and ends and starts its builds.
 func (c *schemaChange) changeIndexes(a *assignment) error {
-	t := a.t
+	t, names := a.t, a.t.namesUnder(&a.def)
+	dropObject := func(kind, name string) error { return c.drop(&a.def, kind, name) }
 	for _, x := range a.removed {
-		if err := x.drop(c, &a.def); err != nil {
+		if err := x.drop(c.db, names, dropObject); err != nil {
 			return err
 		}
 	}
 	for _, x := range a.added {
-		if err := c.addIndex(a, x); err != nil {
+		if err := c.addIndex(t, names, x); err != nil {
 			return err
 		}
 	}
@@ -115,22 +115,24 @@ func (c *schemaChange) changeIndexes(a *assignment) error {
 		if slices.Contains(t.builds, b) {
 			continue
 		}
-		if err := b.start(c.f, &a.def); err != nil {
+		if err := b.start(c.db, names); err != nil {
+			return err
+		}
+		if err := newHiddenTable(b.hidden, &t.def).register(c.db); err != nil {
 			return err
 		}
 	}
 	if a.isNew || len(a.removed)+len(a.added) == 0 {
 		return nil
 	}
-	name, _ := t.names(&a.def)
-	return t.resetStatistics(c.f, name, name)
+	return c.w.resetStatistics(c.db, t, names.rows, names.rows)
 }
 
-func (c *schemaChange) addIndex(a *assignment, x tableIndex) error {
-	if b := a.t.buildOf(x); b != nil {
-		return x.adopt(c.f, &a.def, b.hidden)
+func (c *schemaChange) addIndex(t *table, names tableNames, x tableIndex) error {
+	if b := findBuild(t.builds, x); b != nil {
+		return b.adopt(c.db, names)
 	}
-	return x.create(c.f, &a.def)
+	return x.create(c.db, names)
 }
 
 // endBuilds drops the triggers and the hidden tables of a table's builds, except those to keep.
@@ -139,20 +141,10 @@ func (c *schemaChange) endBuilds(t *table, keep []*indexBuild) error {
 		if slices.Contains(keep, b) {
 			continue
 		}
-		if err := c.dropTriggers(b.hidden.id); err != nil {
+		if err := b.dropTriggers(c.db); err != nil {
 			return err
 		}
-		if err := c.dropHidden(b.hidden); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// dropTriggers drops the triggers that write to the table "@ID unindexed".
-func (c *schemaChange) dropTriggers(id int64) error {
-	for _, suffix := range []string{" insert", " update", " delete"} {
-		if err := c.f.conn.Exec("drop trigger if exists " + internalName(id, suffix)); err != nil {
+		if err := c.dropHidden(newHiddenTable(b.hidden, &t.def)); err != nil {
 			return err
 		}
 	}
@@ -163,10 +155,9 @@ func (c *schemaChange) dropTable(t *table) error {
 	if err := c.endBuilds(t, nil); err != nil {
 		return err
 	}
-	rows, search := t.names(&t.def)
-	names := []string{rows, t.historyName(&t.def), t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
+	names := []string{t.names.rows, t.names.history, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
 	if len(t.def.Spec.Search) > 0 {
-		names = append(names, search)
+		names = append(names, t.names.search)
 	}
 	return c.unregister(t.id, &t.def, names...)
 }
@@ -182,7 +173,7 @@ func (c *schemaChange) unregister(id int64, of *definition, names ...string) err
 			return err
 		}
 	}
-	return c.f.exec(`delete from "@tables" where id = ?`, id)
+	return c.db.exec(`delete from "@tables" where id = ?`, id)
 }
 
 // selectTrees returns the b-trees of an index, of a table and its indexes, or of a full-text table, which has no root
@@ -194,10 +185,10 @@ const selectTrees = `select name from sqlite_schema where rootpage > 0 and (?1 i
 // drop drops a "table" or an "index" with a quoted name, if it exists. Its large b-trees move to hidden tables first.
 func (c *schemaChange) drop(of *definition, kind, name string) error {
 	var trees []string
-	err := c.f.query(selectTrees, func(row *sqlite.Stmt) error {
+	err := c.db.query(selectTrees, func(row *sqlite.Stmt) error {
 		trees = append(trees, row.Column(0).Text())
 		return nil
-	}, unquote(name))
+	}, sqlite.Unquote(name))
 	if err != nil {
 		return err
 	}
@@ -206,23 +197,23 @@ func (c *schemaChange) drop(of *definition, kind, name string) error {
 			return err
 		}
 	}
-	return c.f.conn.Exec("drop " + kind + " if exists " + name)
+	return c.db.raw().Exec("drop " + kind + " if exists " + name)
 }
 
 func (c *schemaChange) discardIfLarge(of *definition, name string) error {
-	isLarge, err := c.f.conn.HasPages(name, c.largePages)
+	isLarge, err := c.db.raw().HasPages(name, c.w.largePages)
 	if err != nil || !isLarge {
 		return err
 	}
-	tree, err := c.f.conn.Tree(name)
+	tree, err := c.db.raw().Tree(name)
 	if err != nil {
 		return err
 	}
-	h := c.f.newHiddenTable(of)
-	h.tree, err = tree.MoveToNew(unquote(h.internal("")))
+	h := newHiddenTable(c.w.lastID.Add(1), of)
+	h.tree, err = tree.MoveToNew(sqlite.Unquote(h.internal("")))
 	if err != nil {
 		return err
 	}
 	c.discarded = append(c.discarded, h)
-	return h.register(c.f)
+	return h.register(c.db)
 }

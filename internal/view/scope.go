@@ -95,7 +95,7 @@ type startedViews struct {
 // startedInputs has channels that are closed when an input of startedViewsOf changes.
 type startedInputs struct{ resources, handlers <-chan struct{} }
 
-func startedViewsOf(views []resource.Resource, states States) startedViews {
+func startedViewsOf(views []resource.Resource, states deployments) startedViews {
 	s := startedViews{defaults: map[string]string{}, idle: map[string]bool{}, otherTopic: map[string]bool{}}
 	defaults := defaultViews(views, states)
 	for i := range views {
@@ -115,7 +115,7 @@ func startedViewsOf(views []resource.Resource, states States) startedViews {
 
 // defaultViews is like resource.DefaultViews, but skips a build whose handlers another running build has replaced. Its
 // table cannot advance, although it is recorded as running until the next survey, or while its web tier runs.
-func defaultViews(views []resource.Resource, states States) map[string]*resource.Resource {
+func defaultViews(views []resource.Resource, states deployments) map[string]*resource.Resource {
 	defaults := resource.DefaultViews(views)
 	var running []*resource.Resource
 	for i := range views {
@@ -136,7 +136,7 @@ func defaultViews(views []resource.Resource, states States) map[string]*resource
 }
 
 // isSuperseded reports whether a view is pinned, and its kind has handlers, but only of other state versions.
-func isSuperseded(view *resource.Resource, states States) bool {
+func isSuperseded(view *resource.Resource, states deployments) bool {
 	spec, err := view.View()
 	if err != nil || spec.StateVersion == nil {
 		return false
@@ -155,7 +155,7 @@ func (s startedViews) equal(other startedViews) bool {
 
 // updateStartedViews replaces the catalog if the use of the started views has changed. It takes no lock unless a resource
 // or a handler has changed. The caller must not hold the lock.
-func (s *tableSet) updateStartedViews(o *Options) {
+func (s *tableSet) updateStartedViews() {
 	if s.hasCurrentStartedViews() {
 		return
 	}
@@ -163,15 +163,15 @@ func (s *tableSet) updateStartedViews(o *Options) {
 		if s.hasCurrentStartedViews() {
 			return
 		}
-		views, _, changed := o.Meta.Resources(resource.KindView)
+		views, _, changed := s.o.Meta.Resources(resource.KindView)
 		inputs := &startedInputs{resources: changed}
 		if len(views) > 0 {
-			inputs.handlers = o.States.DeploymentChanged()
+			inputs.handlers = s.o.States.DeploymentChanged()
 		}
-		catalog := *s.catalog.Load()
-		if started := startedViewsOf(views, o.States); !started.equal(catalog.started) {
+		catalog := *s.catalog()
+		if started := startedViewsOf(views, s.o.States); !started.equal(catalog.started) {
 			catalog.started = started
-			s.catalog.Store(&catalog)
+			s.current.Store(&catalog)
 		}
 		s.startedInputs.Store(inputs)
 	})

@@ -49,7 +49,7 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 	scope := Scope{Catalog: s.CurrentCatalog()}
 	for _, status := range list.Views {
 		if t := scope.Catalog.Tables[scope.Stored(status.View)]; t != nil && q.GetName() != "" && v.MayRead(ctx, t.Topic) {
-			s.tables.inspect(func() { status.ErrorKeys = t.t.usage.errorKeys })
+			s.tables.inspect(func() { status.ErrorKeys = t.t.errorKeys() })
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)

@@ -15,15 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
-// The errors with which queries are interrupted.
-var (
-	errClosed   = errs.New(errs.Unavailable, "node is shutting down; retry, or use another node").With("reason", "draining")
-	errReplaced = errs.New(errs.Unavailable, "the file of the views was replaced during the query; retry")
-	errOverdue  = errs.New(errs.Unavailable, "the query was ended so that deleted data can leave the file of the views; retry")
-)
-
 // Catalog returns the current catalog.
-func (s *Store) Catalog() *Catalog { return s.tables.catalog.Load() }
+func (s *Store) Catalog() *Catalog { return s.tables.catalog() }
 
 // Stalled reports whether the last attempt to advance a view has failed, as it does without a handler.
 func (s *Store) Stalled(view string) (stalled bool) {
@@ -73,12 +66,11 @@ type Snapshot struct {
 	Leaderless time.Time
 
 	store     *Store
-	tables    []*table
-	marks     map[uint32]feed.Mark // what the tables must reach
-	changes   uint64               // see countChanges
-	key       *KeyWatch            // see Request.Key
-	published uint64               // see tableSet.published
-	probes    uint64               // see findings.count
+	demand    demand
+	changes   uint64    // see countChanges
+	key       *KeyWatch // see Request.Key
+	published uint64    // see tableSet.published
+	probes    uint64    // see findings.count
 	stale     bool
 	current   []string // see Request.Current
 	past      bool     // the request has At
@@ -91,14 +83,14 @@ type Snapshot struct {
 // r.Begin. If ctx is done first, the error names a view and the cause. The caller must release the snapshot.
 func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	for {
-		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, reader: reader{r.Interrupt}}
+		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, reader: reader{interrupt: r.Interrupt}}
 		for _, name := range r.Views {
-			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.tables, t.t) {
-				n.tables = append(n.tables, t.t)
+			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.demand.tables, t.t) {
+				n.demand.tables = append(n.demand.tables, t.t)
 			}
 		}
 		var refreshed <-chan struct{}
-		if !r.Stale && r.After == nil && len(n.tables) > 0 {
+		if !r.Stale && r.After == nil && len(n.demand.tables) > 0 {
 			refreshed = s.refresher.request() // it runs while the shards are asked
 		}
 		targets, err := n.targets(ctx, &r)
@@ -108,7 +100,7 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 		if n.unconfirmed, err = s.refresher.await(ctx, refreshed); err != nil {
 			return nil, err
 		}
-		n.marks = targets
+		n.demand.marks = targets
 		n.past = r.At != nil
 		definitions := s.comparer.compare(len(n.current) > 0)
 		began, waited := false, false
@@ -131,13 +123,13 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 			}
 			if !waited && !r.Stale {
 				waited = true
-				s.waiters.add(n)
+				s.waiters.add(&n.demand)
 			}
 			t, obstacle := v.waitFor, v.obstacle
 			return func() error { return errUnavailable(t.def.Name, cmp.Or(obstacle, t.reason())) }
 		})
 		if waited {
-			s.waiters.remove(n)
+			s.waiters.remove(&n.demand)
 		}
 		if err = cmp.Or(failed, err); err != nil {
 			return nil, err
@@ -159,7 +151,7 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 	}
 	o := n.store.o
 	targets := map[uint32]feed.Mark{}
-	for _, t := range n.tables {
+	for _, t := range n.demand.tables {
 		if len(t.lanes) == 0 { // the topic may just have been created through another node
 			if _, _, err := o.Router.Topic(ctx, []byte(t.plan.topic)); err != nil {
 				return nil, err
@@ -198,7 +190,7 @@ func (n *Snapshot) markAt(ctx context.Context, shard uint32, past position.List)
 // checkHistory rejects a position that a recovery or restore has invalidated, as a read does.
 func (n *Snapshot) checkHistory(ctx context.Context, t *table, p position.Position) error {
 	var history uint64
-	n.store.tables.inspect(func() { history = t.progress.Cursors[p.Shard].History })
+	n.store.tables.inspect(func() { history = t.cursorIn(p.Shard).History })
 	if history == p.History {
 		return nil
 	}
@@ -218,33 +210,33 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 	if err := r.Begin(n.Catalog); err != nil {
 		return err
 	}
-	n.Aligned = v.exact || n.isAligned()
+	n.Aligned = v.exact || n.demand.isAligned()
 	n.Warnings = v.warnings
 	n.Leaderless = v.leaderless
-	n.published = n.store.tables.published
+	n.published = n.store.tables.version()
 	n.probes = n.store.prober.findings.count
-	for _, t := range n.tables {
+	for _, t := range n.demand.tables {
 		if len(t.lanes) == 0 {
 			n.MissingTopics = append(n.MissingTopics, t.plan.topic)
 		}
 		for _, l := range t.lanes {
-			if !r.Stale && !l.runner.eager.Swap(true) {
-				signal(l.runner.wake)
+			if !r.Stale {
+				l.runner.expectQuery()
 			}
 		}
 	}
 	n.key = r.Key
-	n.changes = n.countChanges()
-	n.Position = positionOf(n.tables...)
+	n.changes = countChanges(n.demand.tables, n.key)
+	n.Position = positionOf(n.demand.tables...)
 	n.store.readers.add(&n.reader)
 	return nil
 }
 
 // positionOf returns the position that all the tables have reached. The caller holds the read lock.
-func positionOf(tables ...*table) (list position.List) {
-	for _, t := range tables {
+func positionOf(some ...*table) (list position.List) {
+	for _, t := range some {
 		for shard := range t.lanes {
-			c := t.progress.Cursors[shard]
+			c := t.cursorIn(shard)
 			p := position.Position{Shard: shard, History: c.History, Offset: c.Offset}
 			i, found := slices.BinarySearchFunc(list, shard, func(p position.Position, shard uint32) int { return cmp.Compare(p.Shard, shard) })
 			if !found {
@@ -291,8 +283,8 @@ func (n *Snapshot) HasChanged() (changed bool) {
 
 // hasOtherRows reports whether the tables have been written or the catalog has changed. The caller holds the read lock.
 func (n *Snapshot) hasOtherRows() bool {
-	isUnwatched := n.key != nil && n.key.queries == 0 // a shared result has outlived the query that computed it
-	return isUnwatched || n.countChanges() != n.changes || n.store.Catalog() != n.Catalog
+	isUnwatched := n.key != nil && n.key.isUnwatched() // a shared result has outlived the query that computed it
+	return isUnwatched || countChanges(n.demand.tables, n.key) != n.changes || n.store.Catalog() != n.Catalog
 }
 
 // Precedes reports whether the snapshot has an earlier state of the store than another.
@@ -308,7 +300,7 @@ func (s *Store) Resolve(
 	views, _, _ := s.o.Meta.Resources(resource.KindView)
 	var wanted []definition
 	for i := range views {
-		if d, err := s.tables.definitionOf(s.o, &views[i]); err == nil && d.defines(name) && allowed(d.Name, d.Spec.Topic) {
+		if d, err := s.tables.definitionOf(&views[i]); err == nil && d.defines(name) && allowed(d.Name, d.Spec.Topic) {
 			wanted = append(wanted, d)
 		}
 	}
@@ -331,7 +323,7 @@ func (s *Store) Resolve(
 			if t := s.Catalog().Tables[want.Name]; t != nil && t.t.def.defines(name) {
 				continue
 			}
-			current := s.tables.selectTables(s.o, want).current
+			current := s.tables.selectTables(want).current
 			if s.tables.outcome.request < request {
 				return func() error { return errUnavailable(want.Name, "its table or an index is being created") }
 			}
@@ -345,7 +337,7 @@ func (s *Store) Resolve(
 				failed = errUnavailable(want.Name, cause.Error())
 			} else if current != nil && !current.def.Serving {
 				return func() error { return errUnavailable(want.Name, current.reason()) }
-			} else if current != nil && len(current.builds) > 0 {
+			} else if current != nil && len(current.indexBuilds()) > 0 {
 				return func() error { return errUnavailable(want.Name, "an index is being created") }
 			}
 		}
@@ -358,17 +350,17 @@ func (s *Store) Resolve(
 // done.
 func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
 	_ = s.tables.await(ctx, func() func() error {
-		f := s.tables.file
+		f := s.tables.file()
 		if f == nil || f.path != path {
 			return nil
 		}
 		// A file that exists may also fail to open for lack of file descriptors, which a rebuild does not cure.
 		if isUnusable(cause) {
-			f.damage.Store(&cause)
+			f.noteError(cause)
 		} else if f.check() == nil {
 			return nil
 		}
-		signal(s.reconciler.wake)
+		s.reconciler.wakeUp()
 		return func() error { return errors.Join(cause, ctx.Err()) }
 	})
 }
@@ -377,8 +369,7 @@ func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
 func (n *Snapshot) waitKeyChange(ctx context.Context) error {
 	s := n.store
 	for {
-		var written, general <-chan struct{}
-		s.tables.inspect(func() { written, general = n.key.written, s.tables.watches.general })
+		written, general := s.tables.keySignals(n.key)
 		if n.HasChanged() {
 			return nil
 		}

@@ -19,23 +19,23 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 	end := position.Position{Shard: r.shard, History: r.mark.History, Offset: r.mark.Offset}
 	var updates []*update
 	for _, m := range members {
-		if m.coverage == nil || m.shards[0] != r.shard {
+		if m.capture.coverage == nil || m.shards[0] != r.shard {
 			continue
 		}
-		l := m.lanes[r.shard]
+		l := m.lane
 		if err := r.watchExpiry(ctx, m, end); err != nil {
 			return err
 		}
 		if err := r.followTakeover(ctx, m); err != nil {
 			return err
 		}
-		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
+		if err := m.capture.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
 			return err
 		}
 		if l.expiryChecked >= r.mark.Removal {
-			m.isExamined.Store(true)
+			m.capture.isExamined.Store(true)
 		}
-		current := m.sourceCaveat(r.o.Meta, m.Offset, false)
+		current := m.sourceCaveat(m.Offset, false)
 		switch {
 		case l.caveat == nil:
 			updates = append(updates, &update{t: m.table})
@@ -52,7 +52,7 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 
 // watchExpiry updates what table.hasExpiredRows depends on, before the runner applies the removals up to its mark.
 func (r *runner) watchExpiry(ctx context.Context, m member, end position.Position) error {
-	l := m.lanes[r.shard]
+	l := m.lane
 	if l.expiryChecked >= r.mark.Removal {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (r *runner) watchExpiry(ctx context.Context, m member, end position.Positio
 	var upTo uint64
 	if i >= 0 {
 		topic, _ := r.o.Meta.Resource(resource.KindTopic, m.plan.topic)
-		upTo, err = m.coverage.ExpiredUpTo(ctx, fallback.Removal{
+		upTo, err = m.capture.coverage.ExpiredUpTo(ctx, fallback.Removal{
 			TopicRemoval: removal.Topics[i], TrimmedUpTo: max(removal.Offset, 1) - 1,
 			HadPolicy: topic.HadRetention(), HadLimit: topic.HadRetentionLimit(),
 		}, end)
@@ -75,7 +75,7 @@ func (r *runner) watchExpiry(ctx context.Context, m member, end position.Positio
 	if err != nil {
 		return err
 	}
-	m.expiredUpTo.Store(upTo)
+	m.capture.expiredUpTo.Store(upTo)
 	l.expiryChecked = r.mark.Removal
 	return nil
 }

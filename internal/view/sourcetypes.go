@@ -28,10 +28,10 @@ func (t *Table) SourceTypes() (SourceTypes, bool) {
 	if t.layout == nil {
 		return SourceTypes{}, false
 	}
-	types := SourceTypes{table: t, layout: t.t.newestLayout.Load(), dates: t.t.plan.heldDates()}
-	if t.t.coverage != nil {
-		types.collations = t.t.coverage.Collations(t.Topic)
-		types.timeZone = t.t.coverage.TimeZone(t.Topic)
+	types := SourceTypes{table: t, layout: t.t.capture.newestLayout.Load(), dates: t.t.plan.heldDates()}
+	if t.t.capture.coverage != nil {
+		types.collations = t.t.capture.coverage.Collations(t.Topic)
+		types.timeZone = t.t.capture.coverage.TimeZone(t.Topic)
 	}
 	return types, true
 }
@@ -49,7 +49,6 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	if !l.equal(s.table.layout) { // the table is about to be replaced
 		l = s.table.layout
 	}
-	p := s.table.t.plan
 	columns := map[string]typing.Captured{}
 	spec := resource.View{History: s.table.t.history}
 	for _, name := range spec.ReservedColumns() {
@@ -60,7 +59,7 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 			columns[name] = typing.Captured{Builtin: true, VersionsOf: s.table.Topic}
 		}
 	}
-	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
+	nameOf := func(i int) string { return s.table.t.plan.capturedColumns()[i].Name }
 	for i, c := range l.Columns {
 		columns[strings.ToLower(nameOf(i))] = typing.Captured{
 			Type:     l.sourceType(i, s.collations[c.Name]).WithDates(s.dates[i]),

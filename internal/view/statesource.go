@@ -24,7 +24,8 @@ type stateSource struct {
 	started bool
 }
 
-func (t *table) stateSource(states States) stateSource {
+// stateSourceOf returns how a table obtains its next states. The caller holds the read lock.
+func stateSourceOf(t *table, states States) stateSource {
 	d := t.def.deployment(states)
 	attached := d.StateVersions
 	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
@@ -39,8 +40,7 @@ func (t *table) stateSource(states States) stateSource {
 		source.minVersion = t.def.StateVersion
 	}
 	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
-	// Commands derive new snapshots from the stale ones, so those would undo the rebuild.
-	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.snapshotsDiffer())
+	source.fromEvents = t.avoidsSnapshots()
 	return source
 }
 
@@ -48,8 +48,8 @@ func (t *table) stateSource(states States) stateSource {
 func (s stateSource) record(version uint32, origins *stateOrigins) error {
 	if s.version != nil && version != *s.version {
 		if s.pinned {
-			return fmt.Errorf("a handler declares state version %d, but returns version %d; %s",
-				*s.version, version, misdeclaredRemedy)
+			return fmt.Errorf("a handler declares state version %d, but returns version %d; "+
+				"declare the version that it returns", *s.version, version)
 		}
 		origins.Misdeclared = s.profiles
 		version = *s.version

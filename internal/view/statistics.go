@@ -2,11 +2,11 @@ package view
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -15,19 +15,9 @@ import (
 // would store samples of values, which outlive their erasure. The counts are therefore taken on a read connection.
 
 const (
-	statisticsInterval      = 250 * time.Millisecond
-	statisticsRetryInterval = time.Minute
 	// minPlannedRows is the size of the largest table from which statistics are saved. Until then, any plan is fast, and
 	// the planner's defaults show the plans of large tables.
 	minPlannedRows = 1000
-	// minCountedRows is the size that a smaller table is assumed to have, because it can grow quickly.
-	minCountedRows = 16
-	// minDistinct is the number of values that a column is assumed to have at least.
-	minDistinct = 3
-	// fewValues is the number of values below which a column's rare values count more than its common ones.
-	fewValues = 50
-	// maxDrift is the factor by which a count may change before it is saved again, which recompiles all statements.
-	maxDrift = 1.25
 	// rareShare is the share of rows that SQLite expects to meet a condition in unlikely().
 	rareShare = 1.0 / 16
 )
@@ -61,12 +51,7 @@ type tableCounts struct {
 // loadCounts restores the counts of an earlier run, unless the indexes have changed since.
 func (t *table) loadCounts() {
 	counts := t.progress.Counts
-	indexes := t.indexes(ofRows, t.def.Spec.Indexes)
-	if t.history {
-		indexes = append(indexes, t.indexes(ofHistory, t.def.Spec.Indexes)...)
-	}
-	isUncounted := func(x index) bool { return counts.Indexes[unquote(x.name)] == nil }
-	if len(counts.Nulls) == len(t.plan.columns) && !slices.ContainsFunc(indexes, isUncounted) {
+	if len(counts.Nulls) == len(t.plan.columns) && counts.Indexes.covers(t.allIndexes(&t.def.Spec)) {
 		t.statistics.counted = counts
 	}
 }
@@ -97,58 +82,57 @@ func (s *statistics) isDue(writes int64) bool {
 	return !s.isCounted() || writes-s.counted.Writes > max(threshold, minPlannedRows/10)
 }
 
-func (a analyzer) countIfDue(ctx context.Context, t *table) error {
-	f := a.file
-	f.mu.Lock()
-	stats := t.statistics
+// analyze measures and counts the tables that are due, and saves the statistics that have changed. Queries and writes
+// continue meanwhile. It is not safe for concurrent use with itself.
+func (w *writer) analyze(ctx context.Context) error {
+	built := w.set.filter((*table).built)
+	if err := errors.Join(w.measureLegacyTables(ctx), w.scanLegacyDates(ctx)); err != nil {
+		return err
+	}
+	for _, t := range built {
+		if err := w.countIfDue(ctx, t); err != nil {
+			return err
+		}
+	}
+	return w.file.withConn(func(db *writeConn) error { return w.saveStatistics(db, built) })
+}
+
+func (w *writer) countIfDue(ctx context.Context, t *table) error {
+	var s scan
 	var writes int64
-	a.tables.inspect(func() { writes = t.progress.Growth.Writes })
-	due := !t.dropped && len(t.outdated) == 0 && stats.isDue(writes)
-	stats.seen = writes
-	alterations := stats.alterations
-	def := t.def
-	f.mu.Unlock()
+	var due bool
+	w.file.inspect(func() {
+		w.set.inspect(func() { writes = t.progress.Growth.Writes })
+		due = !t.dropped && len(t.outdated) == 0 && t.statistics.isDue(writes)
+		t.statistics.seen = writes
+		s = t.beginScan()
+	})
 	if !due {
 		return nil
 	}
 	var counts tableCounts
-	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
-		if err := a.measure(conn, t); err != nil {
+	err := w.file.read(ctx, func(conn *sqlite.Conn) (err error) {
+		if err := w.measure(conn, t); err != nil {
 			return err
 		}
-		counts, err = t.count(conn, &def)
+		counts, err = s.count(conn)
 		return err
 	})
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped || stats.alterations != alterations { // the name or the indexes have changed meanwhile
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	counts.Writes = writes
-	stats.counted = counts
-	a.tables.update(func() { t.progress.Counts = counts })
-	return f.setProgress(t, "counts", counts)
+	return w.endScan(s, err, func(db *writeConn) error {
+		counts.Writes = writes
+		t.statistics.counted = counts
+		w.set.update(func() { t.progress.Counts = counts })
+		return t.setProgress(db, "counts", counts)
+	})
 }
 
-// count counts a table and its history under a definition.
-func (t *table) count(conn *sqlite.Conn, d *definition) (tableCounts, error) {
-	name, _ := t.names(d)
-	indexes := indexCounts{}
-	err := indexes.count(conn, name, t.indexes(ofRows, d.Spec.Indexes))
-	if err == nil && t.history {
-		err = indexes.count(conn, t.historyName(d), t.indexes(ofHistory, d.Spec.Indexes))
+// count counts the table and its history.
+func (s scan) count(conn *sqlite.Conn) (counts tableCounts, err error) {
+	counts.Indexes, err = countIndexes(conn, s.names, s.t.allIndexes(&s.spec))
+	if err == nil {
+		counts.Nulls, err = countNulls(conn, s.names.rows, s.t.plan.columns)
 	}
-	if err != nil {
-		return tableCounts{}, err
-	}
-	nulls, err := countNulls(conn, name, t.plan.columns)
-	if err != nil {
-		return tableCounts{}, err
-	}
-	return tableCounts{Indexes: indexes, Nulls: nulls}, nil
+	return counts, err
 }
 
 func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, error) {
@@ -171,60 +155,57 @@ func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, err
 	return nulls, err
 }
 
-// save writes the counts that have changed.
-func (a analyzer) save(tables []*table) error {
-	f := a.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	changed := slices.DeleteFunc(tables, func(t *table) bool { return t.dropped || !t.statistics.hasChanged() })
+// saveStatistics writes the counts that have changed.
+func (w *writer) saveStatistics(db *writeConn, built []*table) error {
+	changed := slices.DeleteFunc(built, func(t *table) bool { return t.dropped || !t.statistics.hasChanged() })
 	isLarge := func(t *table) bool { return t.statistics.counted.Indexes.rows() >= minPlannedRows }
-	if len(changed) == 0 || (!f.hasStatistics && !slices.ContainsFunc(changed, isLarge)) {
+	if len(changed) == 0 || (!w.hasStatistics && !slices.ContainsFunc(changed, isLarge)) {
 		return nil
 	}
 	for _, t := range changed { // before the new catalog, which recompiles the statements
 		nulls := t.statistics.counted.Nulls
 		t.statistics.published.Store(&nulls)
 	}
-	err := a.tables.transact(f, func() error { return f.writeStatistics(changed) }, a.tables.renewCatalog)
+	err := w.set.transact(db, func() error { return writeStatistics(db, changed) }, w.set.renewCatalog)
 	if err != nil {
 		return err
 	}
-	f.hasStatistics = true
+	w.hasStatistics = true
 	for _, t := range changed {
 		t.statistics.saved = t.statistics.counted
 	}
 	return nil
 }
 
-func (f *file) writeStatistics(tables []*table) error {
+func writeStatistics(db *writeConn, changed []*table) error {
 	// This analyzes nothing, but creates sqlite_stat1 if it is missing, and loads it into the writer's planner.
 	const reload = "analyze sqlite_schema"
-	if err := f.conn.Exec(reload); err != nil {
+	if err := db.raw().Exec(reload); err != nil {
 		return err
 	}
-	for _, t := range tables {
-		err := f.exec("delete from sqlite_stat1 where tbl in (?, ?)", unquote(t.name()), unquote(t.historyName(&t.def)))
+	for _, t := range changed {
+		err := db.exec("delete from sqlite_stat1 where tbl in (?, ?)", sqlite.Unquote(t.names.rows), sqlite.Unquote(t.names.history))
 		if err != nil {
 			return err
 		}
 		for index, counts := range t.statistics.counted.Indexes {
 			list := strings.Trim(fmt.Sprint(counts), "[]")
-			err := f.exec("insert into sqlite_stat1 select tbl_name, name, ? from sqlite_schema where name = ?", list, index)
+			err := db.exec("insert into sqlite_stat1 select tbl_name, name, ? from sqlite_schema where name = ?", list, index)
 			if err != nil {
 				return err
 			}
 		}
 	}
-	return f.conn.Exec(reload)
+	return db.raw().Exec(reload)
 }
 
 // resetStatistics has an altered table counted again. Until then, its saved counts follow it to its new name.
-func (t *table) resetStatistics(f *file, was, name string) error {
+func (w *writer) resetStatistics(db *writeConn, t *table, was, name string) error {
 	t.statistics.counted = tableCounts{}
 	t.statistics.saved = tableCounts{}
 	t.statistics.alterations++
-	if !f.hasStatistics {
+	if !w.hasStatistics {
 		return nil
 	}
-	return f.exec("update sqlite_stat1 set tbl = ? where tbl = ?", unquote(name), unquote(was))
+	return db.exec("update sqlite_stat1 set tbl = ? where tbl = ?", sqlite.Unquote(name), sqlite.Unquote(was))
 }

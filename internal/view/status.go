@@ -27,16 +27,14 @@ const (
 
 // reporter describes the views for the health registry and the Views service.
 type reporter struct {
-	o       *Options
-	tables  *tableSet
-	readers *readers
+	o      *Options
+	tables *tableSet
 
 	problems atomic.Pointer[[]health.Problem]
-	writing  *health.Progress // a runner writes to the file, or waits to
 }
 
-func newReporter(o *Options, tables *tableSet, readers *readers) *reporter {
-	r := &reporter{o: o, tables: tables, readers: readers, writing: o.Health.NewProgress()}
+func newReporter(o *Options, set *tableSet) *reporter {
+	r := &reporter{o: o, tables: set}
 	r.problems.Store(new([]health.Problem))
 	return r
 }
@@ -57,11 +55,11 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 				all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Cause: last.failure.Error(), Transient: true})
 			}
 		}
-		for _, t := range r.tables.all {
+		for _, t := range r.tables.list() {
 			if t.def.Successor || !needed[t.def.Name] { // nothing depends on it
 				continue
 			}
-			all = append(all, r.tables.stateProblems(r.o.States, t)...)
+			all = append(all, r.tables.stateProblems(t)...)
 			for _, l := range t.lanes {
 				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
 			}
@@ -83,7 +81,7 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 
 // neededViews returns the stored names of the views whose problems matter.
 func (r *reporter) neededViews(views []resource.Resource) map[string]bool {
-	catalog := r.tables.catalog.Load()
+	catalog := r.tables.catalog()
 	needed := map[string]bool{}
 	for i := range views {
 		if !views[i].IsUnusedView() && !catalog.IsIdle(views[i].Name) {
@@ -97,7 +95,7 @@ func (r *reporter) neededViews(views []resource.Resource) map[string]bool {
 // the check detects that itself.
 func (r *reporter) healthCheck() []health.Problem {
 	all := slices.Clone(*r.problems.Load())
-	if since, cause, stalled := r.writing.Stalled(); stalled {
+	if since, cause, stalled := r.tables.stalledWrite(); stalled {
 		views, _, _ := r.o.Meta.Resources(resource.KindView)
 		for _, name := range slices.Sorted(maps.Keys(r.neededViews(views))) {
 			all = append(all, health.Problem{Code: health.ViewStalled, Subject: name, Since: since, Cause: cause})
@@ -146,20 +144,20 @@ func listedName(view *resource.Resource, defaults map[string]*resource.Resource,
 
 // state returns the part of a view's status that needs no I/O, and its serving table, if any.
 func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) {
-	want, err := r.tables.definitionOf(r.o, view)
+	want, err := r.tables.definitionOf(view)
 	m := &gestav1.ViewStatus{View: view.Name, Node: r.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
 	var serving *table
 	isChecking := want.deployment(r.o.States).IsCheckingFold
 	r.tables.inspect(func() {
-		chosen := r.tables.selectTables(r.o, &want)
+		chosen := r.tables.selectTables(&want)
 		current := chosen.current
 		serving = chosen.serving
 		err = cmp.Or(err, r.tables.outcome.errorOf(view.Name))
 		if serving != nil {
-			ofStates := r.tables.stateWarnings(r.o.States, serving)
+			ofStates := r.tables.stateWarnings(serving)
 			m.Warnings = slices.Concat(notice.Texts(serving.warnings()), notice.Texts(ofStates), chosen.notes())
 		}
-		if serving != nil && len(serving.progress.Versions) > 0 {
+		if serving != nil && serving.hasStates() {
 			version := serving.version()
 			m.StateVersion = &version
 		}
@@ -207,7 +205,7 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource, measured
 	var source caveat
 	r.tables.inspect(func() {
 		reached = positionOf(serving)
-		source = serving.currentCaveat(r.o.Meta, nil)
+		source = serving.currentCaveat(nil)
 	})
 	if source.text != "" { // the state and the lag concern only the log
 		m.Reason = cmp.Or(m.Reason, source.text)
@@ -225,6 +223,9 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource, measured
 	return m
 }
 
+// measureWait is how long a listing waits on each node for the sizes of an earlier release's tables.
+const measureWait = 4 * time.Second
+
 // measureDeadline returns until when a listing waits for sizes. It leaves time for the other nodes to do the same.
 func measureDeadline(ctx context.Context) time.Time {
 	wait := measureWait
@@ -239,16 +240,15 @@ func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table
 	wait, cancel := context.WithDeadline(ctx, measuredBy)
 	defer cancel()
 	err := r.tables.await(wait, func() func() error {
-		p := &t.progress
-		if p.Base == nil {
+		rows, bytes, isKnown := t.measuredSize()
+		if !isKnown {
 			return wait.Err
 		}
-		m.Rows = uint64(p.Base.Rows + p.Growth.Rows)
-		m.SizeBytes = uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes))
+		m.Rows, m.SizeBytes = rows, bytes
 		return nil
 	})
 	if err != nil {
 		m.Warnings = append(m.Warnings, "its rows and size are reported as 0 until this node has counted them")
 	}
-	m.ErrorRows = r.countErrors(ctx, t)
+	m.ErrorRows = r.tables.countErrors(ctx, t)
 }

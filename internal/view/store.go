@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
@@ -23,14 +24,13 @@ import (
 
 // Meta is the cluster's metadata.
 type Meta interface {
+	resources
 	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
 	// IsSoleVoter reports whether Refresh has nothing to wait for, and HasLeader whether this node knows the leader.
 	IsSoleVoter() bool
 	HasLeader() bool
 	ResourceVersion() uint64
-	Resources(kind string) (all []resource.Resource, version uint64, changed <-chan struct{})
-	Resource(kind, name string) (resource.Resource, bool)
 	RebuildView(ctx context.Context, name string) error
 }
 
@@ -77,21 +77,31 @@ type Store struct {
 
 // Open starts to maintain the views. It never fails: problems with the file are reported by queries and as health problems.
 func Open(o Options) *Store {
-	o.Batching = o.Batching.withDefaults()
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Store{o: &o, stop: stop, stopped: make(chan struct{})}
-	s.tables = newTableSet(s.stopped, s.notifyKeyWatches)
-	s.dir = &directory{o: s.o}
-	s.readers = &readers{open: map[*reader]struct{}{}}
+	s.tables = newTableSet(tableOptions{
+		Meta: o.Meta, Topic: o.Topic, Coverage: o.Coverage, Schemas: o.Schemas, States: o.States, CheckSpace: o.CheckSpace,
+		Health: o.Health, Logger: o.Logger, Stopped: s.stopped,
+		Probes: func() uint64 { return s.prober.findings.count }, Warnings: s.staleWarnings,
+	})
+	s.readers = &readers{}
+	s.dir = &directory{path: o.Dir, node: o.Node, cluster: o.Cluster, logger: o.Logger, readers: s.readers}
 	s.waiters = &waiters{}
 	s.refresher = &refresher{meta: o.Meta, wake: make(chan struct{}, 1), stopped: s.stopped}
 	s.comparer = &comparer{o: s.o, tables: s.tables, refresher: s.refresher}
 	s.prober = &prober{feed: o.Feed, tables: s.tables, refresher: s.refresher}
-	s.reporter = newReporter(s.o, s.tables, s.readers)
-	s.reconciler = &reconciler{
-		o: s.o, tables: s.tables, dir: s.dir, readers: s.readers, waiters: s.waiters,
-		comparer: s.comparer, prober: s.prober, reporter: s.reporter, wake: make(chan struct{}, 1),
-	}
+	s.reporter = newReporter(s.o, s.tables)
+	s.reconciler = newReconciler(maintainOptions{
+		Meta: o.Meta, Router: o.Router, Topic: o.Topic, Feed: o.Feed, Coverage: o.Coverage, States: o.States,
+		CheckSpace: o.CheckSpace, Logger: o.Logger, Batching: o.Batching,
+		Dir: s.dir, Tables: s.tables, Waiters: s.waiters,
+		Refresh: func(ctx context.Context) error { return refreshMeta(ctx, o.Meta) },
+		Probe:   s.prober.run,
+		Reconciled: func(views []resource.Resource) {
+			s.reporter.updateProblems(views)
+			s.comparer.expireDifferences()
+		},
+	})
 	s.reconciler.resume(ctx) // at once, because stale queries must not wait for a quorum
 	unregister := o.Health.Register(func() []health.Problem {
 		return append(s.reporter.healthCheck(), s.dir.healthCheck()...)
@@ -120,22 +130,29 @@ func (s *Store) Close() {
 
 // CurrentCatalog is like Catalog, but does not lag behind this node's metadata in what the plain names refer to.
 func (s *Store) CurrentCatalog() *Catalog {
-	s.tables.updateStartedViews(s.o)
+	s.tables.updateStartedViews()
 	return s.Catalog()
 }
 
 // Erased reports which removals this node's files reflect.
 func (s *Store) Erased() (all []retention.ViewProgress) {
 	s.tables.inspect(func() {
-		if !s.dir.clean.Load() {
+		if !s.dir.isClean() {
 			all = append(all, retention.ViewProgress{})
 		}
-		if f := s.tables.file; f != nil {
-			all = append(all, f.dropped...)
-		}
-		for _, t := range s.tables.all {
-			all = append(all, t.erased(t.def.Name)...)
-		}
+		all = append(all, s.tables.erased()...)
 	})
 	return all
+}
+
+// WatchKey returns the watch of a key, for Request.Key. The caller must pass it to UnwatchKey.
+func (s *Store) WatchKey(key string) *KeyWatch { return s.tables.WatchKey(key) }
+
+// UnwatchKey undoes WatchKey.
+func (s *Store) UnwatchKey(w *KeyWatch) { s.tables.UnwatchKey(w) }
+
+// staleWarnings returns the warnings of a stale query of one table. The caller holds the lock.
+func (s *Store) staleWarnings(t *table) []notice.Notice {
+	alone := &Snapshot{store: s, demand: demand{tables: []*table{t}}, stale: true}
+	return alone.assess(true, noDifferences).warnings
 }

@@ -2,6 +2,7 @@ package view
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -26,4 +27,24 @@ func isStoredAs(computed any, stored sqlite.Value) bool {
 		return stored.Kind() == sqlite.Blob && bytes.Equal(v, stored.Bytes())
 	}
 	return computed == stored.Any()
+}
+
+// mergedValues returns the indexes of those of OwnColumns that have a value or an error in a stored row. It returns nil
+// unless the plan merges events.
+func (p *plan) mergedValues(row *sqlite.Stmt) (values []int, err error) {
+	if !p.merges() {
+		return nil, nil
+	}
+	var problems map[string]string
+	if encoded := row.Column(len(p.columns) - 1); encoded.Kind() != sqlite.Null {
+		if err := json.Unmarshal(encoded.Bytes(), &problems); err != nil {
+			return nil, err
+		}
+	}
+	for i, value := range p.values {
+		if _, failed := problems[value.name]; failed || row.Column(p.builtins+i).Kind() != sqlite.Null {
+			values = append(values, i)
+		}
+	}
+	return values, nil
 }

@@ -25,35 +25,35 @@ type definitionLog struct {
 
 // followDefinitions reads the definitions of a captured table up to at least an offset, and requests a reconciliation if its
 // layout has changed. It fails while the view cannot follow the table.
-func (r *runner) followDefinitions(ctx context.Context, t *table, offset uint64) error {
-	log := &t.lanes[r.shard].definitions
-	known := t.newestLayout.Load()
+func (r *runner) followDefinitions(ctx context.Context, m member, offset uint64) error {
+	log := &m.lane.definitions
+	known := m.capture.newestLayout.Load()
 	if known != nil {
 		offset = max(offset, known.Offset)
 	}
 	count := len(log.versions)
-	err := r.readDefinitions(ctx, t.plan.topic, log, offset)
+	err := r.readDefinitions(ctx, m.plan.topic, log, offset)
 	if errs.CodeOf(err) == errs.Trimmed { // retention keeps the definitions of all retained rows
 		*log = definitionLog{}
 		count = 0
-		err = r.readDefinitions(ctx, t.plan.topic, log, offset)
+		err = r.readDefinitions(ctx, m.plan.topic, log, offset)
 	}
 	if len(log.versions) > count {
 		var newest *layout
 		newest, log.problem = layoutOf(log.versions)
 		if log.problem == nil {
-			if failed := r.watchTakeover(ctx, t, newest); failed != nil {
-				t.isExamined.Store(false) // until watchSources has completed the search
-				t.lanes[r.shard].caveat = nil
+			if failed := r.watchTakeover(ctx, m, newest); failed != nil {
+				m.capture.isExamined.Store(false) // until watchSources has completed the search
+				m.lane.caveat = nil
 				err = errors.Join(err, failed)
 			}
-			t.newestLayout.Store(newest)
+			m.capture.newestLayout.Store(newest)
 			r.scheduler.wakeReconciler()
 		}
 	}
 	if err == nil && len(log.versions) == 0 {
 		return fmt.Errorf("no source has captured a table into topic %s yet; check the topic's name, and "+
-			"`gesta sources list`", t.plan.topic)
+			"`gesta sources list`", m.plan.topic)
 	}
 	return errors.Join(err, log.problem)
 }
@@ -103,7 +103,7 @@ func (l *definitionLog) add(next event.Batch) error {
 			if err := json.Unmarshal(document, t); err != nil {
 				return fmt.Errorf("the table definition at offset %d is malformed: %w", e.Offset, err)
 			}
-			versions = append(versions, tableVersion{t, e.Offset, e.RecordedTime.UnixNano()})
+			versions = append(versions, tableVersion{Table: t, offset: e.Offset, recorded: e.RecordedTime.UnixNano()})
 		}
 	}
 	l.versions = versions
@@ -113,7 +113,7 @@ func (l *definitionLog) add(next event.Batch) error {
 
 // loadSourceTypes replaces such a layout, even if the log has no new events, and wakes the queries that wait for that.
 func (r *runner) loadSourceTypes(ctx context.Context, m member) error {
-	if err := r.followDefinitions(ctx, m.table, m.Offset); err != nil {
+	if err := r.followDefinitions(ctx, m, m.Offset); err != nil {
 		return err
 	}
 	return r.commit(&update{t: m.table, write: saveProgress, advance: func(*cursor) {}})
@@ -126,7 +126,7 @@ func (r *runner) inferInitialSnapshot(ctx context.Context, m member, records []*
 	if !m.history || !m.plan.captured {
 		return known, nil
 	}
-	definitions := m.lanes[r.shard].definitions.versions
+	definitions := m.lane.definitions.versions
 	known.Source = definitions[len(definitions)-1].Source
 	known.End = max(known.End, definitions[0].offset)
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)

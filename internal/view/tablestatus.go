@@ -86,8 +86,8 @@ func (t *table) warnings() (all []notice.Notice) {
 	if resource.IsStartedView(t.def.Name) { // the start has checked its fields, and an optional one may never have been set
 		return all
 	}
-	for i, x := range t.plan.expressions {
-		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
+	for _, x := range t.plan.missingFields(&p.observations) {
+		if t.built() {
 			all = append(all, notice.New(notice.MissingField,
 				"view %s: %s reads a field that no retained event or state has (%.100s); check its spelling", name, x.Field(), x))
 		}
@@ -116,4 +116,19 @@ func (s *tableSet) replacementReason(t *table) string {
 		}
 	}
 	return "the build has not started"
+}
+
+// isOutdated reports whether the table is about to be replaced although its resource is unchanged.
+func (t *table) isOutdated() bool {
+	l := t.capture.newestLayout.Load()
+	hasOldLayout := !t.def.Layout.equal(l) || l.lacksSourceTypes()
+	return hasOldLayout || t.hasLegacyRows() || t.needsRepair()
+}
+
+// buildProgress returns the Fraction of the last commit, and reports false once the table is built. It needs no lock.
+func (t *table) buildProgress() (fraction float64, isBuilding bool) {
+	if last := t.building.Load(); last != nil {
+		return *last, true
+	}
+	return 0, false
 }

@@ -38,10 +38,10 @@ func (t *table) observeValues(row []any) {
 }
 
 // loadTextColumns restores the text columns of a table from its file. After an error, the table has none.
-func (t *table) loadTextColumns(f *file) (err error) {
+func (t *table) loadTextColumns(db *writeConn) (err error) {
 	columns := t.progress.TextColumns
 	if columns == nil {
-		columns, err = t.findTextColumns(f)
+		columns, err = t.findTextColumns(db)
 	}
 	for i := range t.onlyText {
 		t.onlyText[i].Store(err == nil && slices.Contains(columns, i))
@@ -52,8 +52,5 @@ func (t *table) loadTextColumns(f *file) (err error) {
 // HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state, and whether it has
 // held only numbers. Both change before the value is committed.
 func (t *Table) HasInt64(column int) (has, onlyNumbers bool) {
-	p := t.t.plan
-	i := column - p.builtins
-	has = 0 <= i && i < len(p.values) && p.values[i].hasInt64.Load()
-	return has, has && !p.values[i].hasText.Load()
+	return t.t.plan.hasInt64(column)
 }

@@ -9,116 +9,51 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
+// validity ends each index of a history table, so that a query of the past skips other versions without reading them.
+const validity = "_to, _from, _shard"
+
 // treeIndex implements tableIndex for an ordinary index. A build creates it on an empty table with the same columns,
 // writes the entries of the view's rows directly, and then moves it.
 type treeIndex struct {
-	t     *table
-	of    indexedTable
-	index index
-}
-
-func (x treeIndex) id() string { return x.index.name }
-
-func (x treeIndex) source(d *definition) string {
-	if x.of == ofHistory {
-		return x.t.historyName(d)
-	}
-	name, _ := x.t.names(d)
-	return name
-}
-
-func (x treeIndex) sortKey() []string {
-	key := slices.Clone(x.index.terms)
-	if x.index.versioned {
-		key = append(key, strings.Split(validity, ", ")...)
-	}
-	return append(key, "rowid")
-}
-
-func (x treeIndex) isStored(f *file) (bool, error) {
-	columns, err := f.integer("select count(*) from pragma_index_info(?)", unquote(x.index.name))
-	return columns > 0, err
-}
-
-func (x treeIndex) create(f *file, d *definition) error {
-	return f.conn.Exec(x.index.create(x.source(d)))
-}
-
-func (x treeIndex) drop(c *schemaChange, d *definition) error {
-	return c.drop(d, "index", x.index.name)
-}
-
-func (x treeIndex) createHidden(f *file, h *hiddenTable) error {
-	hidden := x.index
-	hidden.name = h.internal(" entries")
-	return f.conn.Exec(x.t.declare(x.of, h.internal("")) + ";" + hidden.create(h.internal("")))
-}
-
-func (x treeIndex) adopt(f *file, d *definition, h *hiddenTable) error {
-	source := x.source(d)
-	return f.conn.MoveIndex(unquote(h.internal(" entries")), unquote(x.index.name), unquote(source), x.index.create(source))
-}
-
-func (x treeIndex) openHidden(f *file, h *hiddenTable) (indexWriter, error) {
-	tree, err := f.conn.Tree(unquote(h.internal(" entries")))
-	if err != nil {
-		return nil, err
-	}
-	w := &treeWriter{treeIndex: x, f: f, changed: h.internal(" unindexed")}
-	w.entries, w.columns, err = tree.Entries()
-	return w, err
-}
-
-// treeWriter implements indexWriter for a treeIndex.
-type treeWriter struct {
-	treeIndex
-	f                *file
-	entries, changed string   // the quoted names of the imposter table and of the triggers' list
-	columns          []string // those of entries
-}
-
-// insert adds the entries of the rows whose rowids a query returns as "@id", in that order.
-func (w *treeWriter) insert(rowids string, args ...any) error {
-	key := w.sortKey()
-	terms := strings.Join(key[:len(key)-1], ", ")
-	const sql = `insert or ignore into %s select %s, "@id"
-		from (%s) cross join %s as "@row" not indexed on "@row".rowid = "@id"%s`
-	return w.f.exec(fmt.Sprintf(sql, w.entries, terms, rowids, w.source(&w.t.def), w.index.where()), args...)
-}
-
-func (w *treeWriter) add(rowids []int64) (int, error) {
-	list, _ := json.Marshal(rowids) // cannot fail
-	return len(rowids), w.insert(`select value as "@id" from json_each(?)`, string(list))
-}
-
-func (w *treeWriter) update() error {
-	// Each entry takes a statement, because IN would not match one with a NULL.
-	remove := "delete from " + w.entries + " where " + strings.Join(w.columns, " is ? and ") + " is ?"
-	entry := make([]any, len(w.columns))
-	err := w.f.conn.Query("select * from "+w.changed, func(row *sqlite.Stmt) error {
-		for i := range entry {
-			entry[i] = row.Column(i).Any()
-		}
-		return w.f.exec(remove, entry...)
-	})
-	if err != nil {
-		return err
-	}
-	return w.insert(`select id as "@id" from ` + w.changed)
-}
-
-// index describes an index of a table or of its history, both to create it and to count its entries.
-type index struct {
 	name      string   // quoted
 	terms     []string // quoted columns, or expressions
 	condition string   // set for a partial index
 	unique    bool
 	versioned bool // the columns of validity follow the terms
+
+	ofHistory    bool
+	tableColumns []Column // those of the indexed table
 }
 
-// create returns the statement that adds the index to the table with a quoted name. Earlier releases
+// trees returns the built-in indexes of the table's rows or of their history, followed by the configured ones.
+func (t indexedTable) trees(configured [][]string, ofHistory bool) []treeIndex {
+	prefix, key, tableColumns := " ", t.primaryKey, t.columns
+	if ofHistory {
+		prefix, key, tableColumns = " history ", []string{"key"}, t.historyColumns
+	}
+	name := func(suffix string) string { return internalName(t.id, prefix+suffix) }
+	all := []treeIndex{
+		{name: name("key"), terms: sqlite.QuoteEach(key), unique: !ofHistory, versioned: ofHistory},
+		{name: name("errors"), terms: []string{"key"}, condition: "_error is not null", versioned: ofHistory},
+		{name: name("numeric key"), terms: []string{sqlite.NumericKey}, condition: sqlite.IsNumericKey},
+	}
+	for _, entries := range configured {
+		x := treeIndex{name: name("(" + strings.Join(entries, ", ") + ")"), versioned: ofHistory}
+		for _, entry := range entries {
+			column, collate := indexedColumn(t.columns, entry)
+			x.terms = append(x.terms, sqlite.Quote(column)+collate)
+		}
+		all = append(all, x)
+	}
+	for i := range all {
+		all[i].ofHistory, all[i].tableColumns = ofHistory, tableColumns
+	}
+	return all
+}
+
+// statement returns the SQL that adds the index to the table with a quoted name. Earlier releases
 // parse the stored text after a rollback, so its spacing must not change.
-func (x index) create(table string) string {
+func (x treeIndex) statement(table string) string {
 	kind := "index"
 	if x.unique {
 		kind = "unique index"
@@ -130,35 +65,99 @@ func (x index) create(table string) string {
 	return "create " + kind + " " + x.name + " on " + table + " (" + terms + ")" + x.where()
 }
 
-func (x index) where() string {
+func (x treeIndex) where() string {
 	if x.condition == "" {
 		return ""
 	}
 	return " where " + x.condition
 }
 
-// indexes returns the built-in indexes of the table's rows or of their history, followed by the configured ones.
-func (t *table) indexes(of indexedTable, configured [][]string) []index {
-	prefix := " "
-	key := t.plan.primaryKey()
-	versioned := of == ofHistory
-	if versioned {
-		prefix = " history "
-		key = []string{"key"}
+func (x treeIndex) id() string { return x.name }
+
+func (x treeIndex) source(n tableNames) string {
+	if x.ofHistory {
+		return n.history
 	}
-	all := []index{
-		{name: t.internal(prefix + "key"), terms: quoteEach(key), unique: !versioned, versioned: versioned},
-		{name: t.internal(prefix + "errors"), terms: []string{"key"}, condition: "_error is not null", versioned: versioned},
-		{name: t.internal(prefix + "numeric key"), terms: []string{sqlite.NumericKey}, condition: sqlite.IsNumericKey},
+	return n.rows
+}
+
+func (x treeIndex) sortKey() []string {
+	key := slices.Clone(x.terms)
+	if x.versioned {
+		key = append(key, strings.Split(validity, ", ")...)
 	}
-	for _, columns := range configured {
-		name := t.internal(prefix + "(" + strings.Join(columns, ", ") + ")")
-		var terms []string
-		for _, entry := range columns {
-			column, collate := t.indexedColumn(entry)
-			terms = append(terms, sqlite.Quote(column)+collate)
+	return append(key, "rowid")
+}
+
+func (x treeIndex) isStored(db *writeConn, _ tableNames) (bool, error) {
+	columns, err := db.integer("select count(*) from pragma_index_info(?)", sqlite.Unquote(x.name))
+	return columns > 0, err
+}
+
+func (x treeIndex) create(db *writeConn, n tableNames) error {
+	return db.raw().Exec(x.statement(x.source(n)))
+}
+
+func (x treeIndex) drop(_ *writeConn, _ tableNames, dropObject dropFunc) error {
+	return dropObject("index", x.name)
+}
+
+func (x treeIndex) createHidden(db *writeConn, hidden int64) error {
+	rows := internalName(hidden, "")
+	x.name = internalName(hidden, " entries")
+	return db.raw().Exec(CreateTable(rows, x.tableColumns) + ";" + x.statement(rows))
+}
+
+func (x treeIndex) adopt(db *writeConn, n tableNames, hidden int64) error {
+	entries, source := internalName(hidden, " entries"), x.source(n)
+	return db.raw().MoveIndex(sqlite.Unquote(entries), sqlite.Unquote(x.name), sqlite.Unquote(source), x.statement(source))
+}
+
+func (x treeIndex) openHidden(db *writeConn, n tableNames, hidden int64) (indexWriter, error) {
+	tree, err := db.raw().Tree(sqlite.Unquote(internalName(hidden, " entries")))
+	if err != nil {
+		return nil, err
+	}
+	w := &treeWriter{treeIndex: x, db: db, rows: x.source(n), changed: internalName(hidden, " unindexed")}
+	w.entries, w.columns, err = tree.Entries()
+	return w, err
+}
+
+// treeWriter implements indexWriter for a treeIndex.
+type treeWriter struct {
+	treeIndex
+	db *writeConn
+	// These are the quoted names of the indexed table, the imposter table and the triggers' list.
+	rows, entries, changed string
+	columns                []string // those of entries
+}
+
+// insert adds the entries of the rows whose rowids a query returns as "@id", in that order.
+func (w *treeWriter) insert(rowids string, args ...any) error {
+	key := w.sortKey()
+	terms := strings.Join(key[:len(key)-1], ", ")
+	const sql = `insert or ignore into %s select %s, "@id"
+		from (%s) cross join %s as "@row" not indexed on "@row".rowid = "@id"%s`
+	return w.db.exec(fmt.Sprintf(sql, w.entries, terms, rowids, w.rows, w.where()), args...)
+}
+
+func (w *treeWriter) add(rowids []int64) (int, error) {
+	list, _ := json.Marshal(rowids) // cannot fail
+	return len(rowids), w.insert(`select value as "@id" from json_each(?)`, string(list))
+}
+
+func (w *treeWriter) update() error {
+	// Each entry takes a statement, because IN would not match one with a NULL.
+	remove := "delete from " + w.entries + " where " + strings.Join(w.columns, " is ? and ") + " is ?"
+	entry := make([]any, len(w.columns))
+	err := w.db.raw().Query("select * from "+w.changed, func(row *sqlite.Stmt) error {
+		for i := range entry {
+			entry[i] = row.Column(i).Any()
 		}
-		all = append(all, index{name: name, terms: terms, versioned: versioned})
+		return w.db.exec(remove, entry...)
+	})
+	if err != nil {
+		return err
 	}
-	return all
+	return w.insert(`select id as "@id" from ` + w.changed)
 }

@@ -11,18 +11,17 @@ import (
 const unfitSample = 32
 
 // unfitColumns returns captured columns that have NULL for a value of the source database, such as NaN.
-func (t *table) unfitColumns(f *file) (names []string, err error) {
+func (t *table) unfitColumns(db *writeConn) (names []string, err error) {
 	unfit := map[string]bool{}
 	query := fmt.Sprintf("select key from (select _error from %s where _error is not null limit %d), json_each(_error) "+
-		"where instr(value, 'does not fit')", t.name(), unfitSample)
-	err = f.conn.Query(query, func(row *sqlite.Stmt) error {
+		"where instr(value, 'does not fit')", t.names.rows, unfitSample)
+	err = db.raw().Query(query, func(row *sqlite.Stmt) error {
 		unfit[row.Column(0).Text()] = true
 		return nil
 	})
-	p := t.plan
-	for i, c := range p.source {
-		if unfit[p.columns[p.builtins+i].Name] {
-			names = append(names, c.Name)
+	for i, c := range t.plan.capturedColumns() {
+		if unfit[c.Name] {
+			names = append(names, t.plan.source[i].Name)
 		}
 	}
 	return names, err

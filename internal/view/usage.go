@@ -13,8 +13,8 @@ import (
 // exact. The bytes miss new indexes and the pages that FTS5 writes at a commit, until the analyzer measures them.
 
 const (
-	// measureWait is how long a listing waits on each node for the sizes of an earlier release's tables.
-	measureWait = 4 * time.Second
+	// maxErrorKeys limits the keys in a view's status.
+	maxErrorKeys = 20
 	// errorCountTimeout limits the count of the rows with errors. If it takes over slowErrorCount, its result is reused
 	// for ten times as long.
 	errorCountTimeout = time.Second
@@ -44,62 +44,62 @@ func (g *growth) add(other growth) {
 var emptySize = size{Bytes: 7 * pages.PageBytes}
 
 // writeRows calls write, updates the full-text index, and returns the effect on the table.
-func (t *table) writeRows(f *file, write func(*file) error) (g growth, err error) {
-	before, err := f.usedBytes()
+func (t *table) writeRows(db *writeConn, write func(*writeConn) error) (g growth, err error) {
+	before, err := db.usedBytes()
 	if err != nil {
 		return g, err
 	}
-	changes := f.conn.TotalChanges()
-	g.Rows, err = f.conn.CountRows(unquote(t.name()), func() error { return write(f) })
+	changes := db.raw().TotalChanges()
+	g.Rows, err = db.raw().CountRows(sqlite.Unquote(t.names.rows), func() error { return write(db) })
 	if err != nil {
 		return g, err
 	}
-	g.Writes = f.conn.TotalChanges() - changes
-	if err := t.indexChanges(f); err != nil {
+	g.Writes = db.raw().TotalChanges() - changes
+	if err := updateSearch(db, t.names, t.def.Spec.Search); err != nil {
 		return g, err
 	}
-	after, err := f.usedBytes()
+	after, err := db.usedBytes()
 	g.Bytes = after - before
 	return g, err
 }
 
 // measureBase scans a table, and returns the value of progress.Base. It uses one statement, so the progress that it
 // reads describes the same rows.
-func (t *table) measureBase(conn *sqlite.Conn, d *definition) (*size, error) {
-	name, _ := t.names(d)
+func (s scan) measureBase(conn *sqlite.Conn) (*size, error) {
 	sql := fmt.Sprintf(`select (select count(*) from %[1]s) - coalesce(progress ->> '$.growth.rows', 0),
 		(select sum((select pgsize from dbstat where name = o.name and aggregate = true)) from sqlite_schema o
 			where tbl_name glob '@%[2]d *' or tbl_name in
 				(?1, ?2, ?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
 		) - coalesce(progress ->> '$.growth.bytes', 0)
-		from "@tables" where id = %[2]d`, name, t.id)
+		from "@tables" where id = %[2]d`, s.names.rows, s.t.id)
 	base := &size{}
 	err := conn.Query(sql, func(row *sqlite.Stmt) error {
 		base.Rows = row.Column(0).Int()
 		base.Bytes = row.Column(1).Int()
 		return nil
-	}, unquote(name), unquote(t.historyName(d)))
+	}, sqlite.Unquote(s.names.rows), sqlite.Unquote(s.names.history))
 	return base, err
 }
 
 // measure scans a table, and saves its size.
-func (a analyzer) measure(conn *sqlite.Conn, t *table) error {
-	f := a.file
-	f.mu.Lock()
-	def := t.def
-	alterations := t.statistics.alterations
-	f.mu.Unlock()
-	base, err := t.measureBase(conn, &def)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped || t.statistics.alterations != alterations { // another table may have had the name
-		return nil
+func (w *writer) measure(conn *sqlite.Conn, t *table) error {
+	var s scan
+	w.file.inspect(func() { s = t.beginScan() })
+	base, err := s.measureBase(conn)
+	return w.endScan(s, err, func(db *writeConn) error {
+		w.set.update(func() { t.progress.Base = base })
+		return t.setProgress(db, "base", base)
+	})
+}
+
+// measuredSize returns the number of rows and bytes. It reports false until the table of an earlier release has been
+// measured, which is published.
+func (t *table) measuredSize() (rows, bytes uint64, isKnown bool) {
+	p := &t.progress
+	if p.Base == nil {
+		return 0, 0, false
 	}
-	if err != nil {
-		return err
-	}
-	a.tables.update(func() { t.progress.Base = base })
-	return f.setProgress(t, "base", base)
+	return uint64(p.Base.Rows + p.Growth.Rows), uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes)), true
 }
 
 // usage describes the rows of a table that have errors.
@@ -110,17 +110,17 @@ type usage struct {
 	expires   time.Time // it is reused until then, even if the table changes
 }
 
-// countErrors returns the number of rows with errors, and updates table.usage. If they cannot be read, the number is at
-// most maxCountedErrors.
-func (r *reporter) countErrors(ctx context.Context, t *table) uint64 {
+// countErrors returns the number of rows with errors, and updates ErrorKeys. If they cannot be read, the number is at
+// most maxCountedErrors. The caller holds no lock.
+func (s *tableSet) countErrors(ctx context.Context, t *table) uint64 {
 	var last, u usage
 	var name string
 	var f *file
-	r.tables.inspect(func() {
+	s.inspect(func() {
 		last = t.usage
 		u = usage{errors: uint64(t.progress.Errors), changes: t.changes}
-		name = unquote(t.name())
-		f = r.tables.file
+		name = sqlite.Unquote(t.names.rows)
+		f = s.file()
 	})
 	began := time.Now()
 	if u.errors > 0 && f != nil {
@@ -129,14 +129,17 @@ func (r *reporter) countErrors(ctx context.Context, t *table) uint64 {
 		}
 		ctx, cancel := context.WithTimeout(ctx, errorCountTimeout)
 		defer cancel()
-		_ = r.readers.read(ctx, f, func(conn *sqlite.Conn) error { return u.readErrors(conn, name) })
+		_ = f.read(ctx, func(conn *sqlite.Conn) error { return u.readErrors(conn, name) })
 	}
 	if took := time.Since(began); took > slowErrorCount && u.errors >= maxCountedErrors {
 		u.expires = began.Add(10 * took)
 	}
-	r.tables.update(func() { t.usage = u })
+	s.update(func() { t.usage = u })
 	return u.errors
 }
+
+// errorKeys returns the first keys of the rows in which Set.CountErrors has last found errors.
+func (t *table) errorKeys() []string { return t.usage.errorKeys }
 
 func (u *usage) readErrors(conn *sqlite.Conn, table string) error {
 	sql := "select count(*) from " + sqlite.Quote(table) + " where _error is not null"

@@ -95,11 +95,11 @@ func parseReal(text string) (float64, bool) {
 // Column is a column of a view. Its type is empty if the definition declares none.
 type Column struct{ Name, Type string }
 
-// DeclareColumns returns the definitions of columns for CREATE TABLE.
-func DeclareColumns(columns []Column) string {
+// CreateTable returns the statement that creates a table with a quoted name.
+func CreateTable(name string, columns []Column) string {
 	var declared []string
 	for _, c := range columns {
 		declared = append(declared, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
 	}
-	return strings.Join(declared, ", ")
+	return "create table " + name + " (" + strings.Join(declared, ", ") + ")"
 }

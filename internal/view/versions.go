@@ -26,6 +26,15 @@ func (t *table) version() uint32 {
 
 func (t *table) isMixed() bool { return len(t.progress.Versions) > 1 }
 
+// hasStates reports whether the table has used a state, so that Version describes its rows.
+func (t *table) hasStates() bool { return len(t.progress.Versions) > 0 }
+
+// avoidsSnapshots reports whether the table's next states must be folded from the events. Commands derive new snapshots
+// from stale ones, so those would undo a rebuild even after it has ended.
+func (t *table) avoidsSnapshots() bool {
+	return t.def.FromEvents && (!t.built() || t.progress.snapshotsDiffer())
+}
+
 // preferredVersion returns t's version if it is attached, and otherwise the highest attached one. It returns nil if there
 // is none. t may be nil.
 func preferredVersion(t *table, attached []uint32) *uint32 {
@@ -39,8 +48,6 @@ func preferredVersion(t *table, attached []uint32) *uint32 {
 	return &version
 }
 
-const misdeclaredRemedy = "declare the version that it returns"
-
 // selection holds the roles of a view's existing tables. A table is nil if none fits the role.
 type selection struct {
 	// serving answers queries. current computes the wanted rows, and may be the same table. successor computes them from
@@ -51,16 +58,16 @@ type selection struct {
 }
 
 // selectTables assigns the roles to the valid tables of a view.
-func (s *tableSet) selectTables(o *Options, want *definition) (chosen selection) {
+func (s *tableSet) selectTables(want *definition) (chosen selection) {
 	var candidates []*table
 	for _, t := range s.all {
-		if t.def.Resource != want.Resource || !t.isValid(o) {
+		if t.def.Resource != want.Resource || !t.isValid() {
 			continue
 		}
 		if t.def.Serving {
 			chosen.serving = t
 		}
-		if t.needsRepair(o.States) {
+		if t.needsRepair() {
 			continue
 		}
 		if t.computes(want) && t.def.Serving {
@@ -69,7 +76,7 @@ func (s *tableSet) selectTables(o *Options, want *definition) (chosen selection)
 			candidates = append(candidates, t)
 		}
 	}
-	deployment := want.deployment(o.States)
+	deployment := want.deployment(s.o.States)
 	attached := deployment.StateVersions
 	take := func(version *uint32) *table {
 		i := slices.IndexFunc(candidates, func(t *table) bool { return t.fits(version, deployment) })
@@ -123,29 +130,29 @@ func needsFold(d *definition, serving *table) bool {
 }
 
 // isFromEarlierFold reports whether the fold may have changed since the table was created, on a node that refolds.
-func (t *table) isFromEarlierFold(states States) bool {
-	if !t.plan.withState || !states.Refolds() {
+func (t *table) isFromEarlierFold() bool {
+	if !t.plan.withState || !t.o.States.Refolds() {
 		return false
 	}
-	d := states.Deployment(t.plan.topic)
+	d := t.o.States.Deployment(t.plan.topic)
 	pin := t.def.Spec.StateVersion
 	canRebuild := len(d.StateVersions) > 0 && (pin == nil || slices.Contains(d.StateVersions, *pin))
 	return canRebuild && !d.IsCheckingFold && d.FoldID != t.def.FoldID
 }
 
 // awaitsFoldCheck reports whether it is unknown if a new handler computes the same rows.
-func (t *table) awaitsFoldCheck(states States) bool {
-	return states.Refolds() && t.def.deployment(states).IsCheckingFold
+func (t *table) awaitsFoldCheck() bool {
+	return t.o.States.Refolds() && t.def.deployment(t.o.States).IsCheckingFold
 }
 
 const foldCheckReason = "a new handler is computing a sample of states"
 
 // stateWarnings describes why the rows of a serving table may not match the states of the application.
-func (s *tableSet) stateWarnings(states States, t *table) (all []notice.Notice) {
+func (s *tableSet) stateWarnings(t *table) (all []notice.Notice) {
 	if !t.plan.withState {
 		return nil
 	}
-	if conflict := s.versionConflict(states, t); conflict != "" {
+	if conflict := s.versionConflict(t); conflict != "" {
 		all = append(all, notice.New(notice.MixedStateVersions, "view %s %s", t.def.plainName(), conflict))
 	}
 	// What one view has discovered about the snapshots applies to all that read them.
@@ -159,14 +166,14 @@ func (s *tableSet) stateWarnings(states States, t *table) (all []notice.Notice) 
 }
 
 // versionConflict describes a serving table whose state version is ambiguous or about to change, and otherwise returns "".
-func (s *tableSet) versionConflict(states States, t *table) string {
+func (s *tableSet) versionConflict(t *table) string {
 	if t.isMixed() {
 		return fmt.Sprintf("has rows of state versions %s until it has been built again, which needs a handler",
 			listVersions(t.progress.Versions))
 	}
 	if t.progress.Misdeclared != 0 {
-		return fmt.Sprintf("has rows from a handler that declares state version %d, but returns another; %s",
-			t.version(), misdeclaredRemedy)
+		return fmt.Sprintf("has rows from a handler that declares state version %d, but returns another; "+
+			"declare the version that it returns", t.version())
 	}
 	if len(t.progress.Versions) == 0 {
 		return ""
@@ -177,7 +184,7 @@ func (s *tableSet) versionConflict(states States, t *table) string {
 			return fmt.Sprintf(outdated, t.version(), *pin)
 		}
 	}
-	switch attached := t.def.deployment(states).StateVersions; {
+	switch attached := t.def.deployment(t.o.States).StateVersions; {
 	case t.def.Spec.StateVersion != nil:
 	case len(attached) > 1:
 		return fmt.Sprintf("uses state version %d on this node, but handlers write versions %s; "+
@@ -212,8 +219,8 @@ func (chosen *selection) notes() (all []string) {
 }
 
 // stateProblems returns the problems with a table's states.
-func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem) {
-	attached := t.def.deployment(states).StateVersions
+func (s *tableSet) stateProblems(t *table) (all []health.Problem) {
+	attached := t.def.deployment(t.o.States).StateVersions
 	var missing missingVersionError
 	if errors.As(t.cause(), &missing) && !slices.Contains(attached, missing.version) {
 		all = append(all, health.Problem{
@@ -230,7 +237,7 @@ func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem)
 			"and then run gesta subscriptions rebuild for each table that stores its states"
 		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause, Remedy: remedy})
 	}
-	if conflict := s.versionConflict(states, t); conflict != "" && t.def.Serving {
+	if conflict := s.versionConflict(t); conflict != "" && t.def.Serving {
 		all = append(all, health.Problem{
 			Code: health.ViewWarning, Subject: t.def.Name, Cause: "view " + t.def.Name + " " + conflict, Transient: true,
 		})

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -20,12 +22,6 @@ const (
 	wipeInterval = 250 * time.Millisecond
 	// wipePauseFactor times the duration of a step is the pause before it is repeated.
 	wipePauseFactor = 10
-	// pagesPerCommit limits how long a wipe delays a query that waits for the writer.
-	pagesPerCommit = 64
-	// checkpointWait is how long one attempt to truncate the log blocks the writer.
-	checkpointWait = 50 * time.Millisecond
-	// yieldInterval is how often that attempt checks for waiting runners.
-	yieldInterval = 5 * time.Millisecond
 	// truncationRetryInterval is the pause after readers have prevented a truncation that is not urgent.
 	truncationRetryInterval = 5 * time.Second
 	// readerTimeout is how long overlapping queries may prevent an urgent truncation before they are ended.
@@ -34,12 +30,16 @@ const (
 	maxLogBytes = 256 << 20
 )
 
-// wiper clears one file after removals, and advances lane.wiped.
+// errOverdue ends the queries that keep deleted data in the file.
+var errOverdue = errs.New(errs.Unavailable, "the query was ended so that deleted data can leave the file of the views; retry")
+
+// wiper clears one file after removals.
 type wiper struct {
-	o       *Options
-	tables  *tableSet
-	readers *readers
-	file    *file
+	o      *maintainOptions
+	writer *writer
+	file   *file
+	// erasureWaits is set while the receipt of an erasure waits for a wipe.
+	erasureWaits *atomic.Bool
 
 	erasures *dueErasures
 	// nextSearch is the earliest time to clear full-text indexes, and nextTruncation that of a truncation that is not
@@ -61,100 +61,52 @@ func (w *wiper) run(ctx context.Context) {
 	}
 }
 
-// findErasures sets file.erasureWaits, and returns the tables whose full-text indexes an erasure waits for.
-func (w *wiper) findErasures(ctx context.Context) (tables []*table) {
-	var unwiped []retention.ViewProgress
-	uncleared := map[*table][]retention.ViewProgress{}
-	w.tables.inspect(func() {
-		unwiped = slices.Clone(w.file.dropped)
-		for _, t := range w.tables.all {
-			for _, p := range t.erased(t.def.Name) {
-				purged := t.progress.Cursors[p.Shard].Purged
-				if p.UpTo < purged {
-					unwiped = append(unwiped, p)
-				}
-				p.UpTo = t.clearedUpTo(p.Shard)
-				if p.UpTo < purged {
-					uncleared[t] = append(uncleared[t], p)
-				}
-			}
-		}
-	})
+// findErasures sets erasureWaits, and returns the tables whose full-text indexes an erasure waits for.
+func (w *wiper) findErasures(ctx context.Context) (due []*table) {
+	unwiped, uncleared := w.writer.unwiped()
 	clear(w.erasures.updated)
 	delaysReceipt := func(p retention.ViewProgress) bool { return w.erasures.waitFor(ctx, p) }
-	w.file.erasureWaits.Store(slices.ContainsFunc(unwiped, delaysReceipt))
+	w.erasureWaits.Store(slices.ContainsFunc(unwiped, delaysReceipt))
 	for t, lanes := range uncleared {
 		if slices.ContainsFunc(lanes, delaysReceipt) {
-			tables = append(tables, t)
+			due = append(due, t)
 		}
 	}
-	return tables
+	return due
 }
 
 // clearSearches clears the full-text indexes of tables. That reads them entirely, so it is followed by a pause.
-func (w *wiper) clearSearches(tables []*table) (err error) {
+func (w *wiper) clearSearches(due []*table) (err error) {
 	began := time.Now()
 	if began.Before(w.nextSearch) {
 		return nil
 	}
-	for _, t := range tables {
-		err = errors.Join(err, w.clearSearch(t))
+	for _, t := range due {
+		err = errors.Join(err, w.writer.clearSearch(t))
 	}
 	w.nextSearch = time.Now().Add(wipePauseFactor * time.Since(began))
 	return err
 }
 
-// clearSearch clears the full-text index of a table, if it has one, and advances lane.cleared.
-func (w *wiper) clearSearch(t *table) error {
-	f := w.file
-	var before progress
-	f.mu.Lock()
-	alterations := t.statistics.alterations
-	w.tables.inspect(func() { before = t.progress.clone() })
-	f.mu.Unlock()
-	if err := f.clearSearch(t); err != nil {
-		return err
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped || t.statistics.alterations != alterations { // the index may have been replaced during the pass
-		return nil
-	}
-	w.tables.update(func() {
-		f.residue = true
-		t.progress.Cleared = new(before.Removals)
-		for shard, l := range t.lanes {
-			l.cleared = before.Cursors[shard].Purged
-		}
-	})
-	return f.setProgress(t, "cleared", before.Removals)
-}
-
 // wipe truncates the log if it may have deleted data, and records which removals the file then reflects.
 func (w *wiper) wipe(ctx context.Context) error {
 	f := w.file
-	scope := w.begin()
+	scope := w.writer.beginWipe()
 	if scope == nil {
 		return nil
 	}
 	if scope.residue {
-		truncated, err := w.truncateLog(f.erasureWaits.Load())
+		truncated, err := w.truncateLog(w.erasureWaits.Load())
 		if !truncated {
-			w.tables.update(func() { f.residue = true })
+			w.writer.abortWipe()
 			return err
 		}
 	}
 	// A full disk must not keep an erasure from completing.
-	if err := f.saveWipe(scope.record); err != nil && ctx.Err() == nil {
+	if err := w.writer.endWipe(scope); err != nil && ctx.Err() == nil {
 		w.o.Logger.Warn("cannot record which erasures the views have applied; a restart will confirm them again",
 			"file", f.path, "error", err)
 	}
-	w.tables.update(func() {
-		f.dropped = f.dropped[scope.drops:]
-		for l, removal := range scope.purged {
-			l.wiped = removal
-		}
-	})
 	if scope.drops == 0 {
 		return nil
 	}
@@ -172,7 +124,7 @@ func (w *wiper) limitLog() error {
 		_, err := w.truncateLog(true)
 		return err
 	}
-	if !f.erasureWaits.Load() {
+	if !w.erasureWaits.Load() {
 		w.blockedSince = time.Time{}
 	}
 	f.checkpointAbove(checkpointBytes) // no commit may follow the end of those readers
@@ -184,14 +136,11 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 	if !urgent && time.Now().Before(w.nextTruncation) {
 		return false, nil
 	}
-	f := w.file
-	f.mu.Lock()
-	began := time.Now()
-	err = f.truncateLog(urgent)
-	f.mu.Unlock()
-	if isUnusable(err) {
-		f.damage.Store(new(err))
-	}
+	var began time.Time
+	err = w.file.withConn(func(db *writeConn) error {
+		began = time.Now()
+		return db.truncateLog(urgent)
+	})
 	if !errors.Is(err, sqlite.ErrBusy) {
 		w.nextTruncation = time.Now().Add(wipePauseFactor * time.Since(began))
 		w.blockedSince = time.Time{}
@@ -202,7 +151,7 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 		w.blockedSince = began
 	}
 	if urgent && time.Since(w.blockedSince) > readerTimeout {
-		w.readers.interrupt(errOverdue)
+		w.file.readers.interrupt(errOverdue)
 	}
 	return false, nil
 }

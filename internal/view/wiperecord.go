@@ -27,61 +27,61 @@ type wipedLane struct {
 func (l wipedLane) newestRemoval() uint64 { return max(l.UpTo, l.Purged) }
 
 // saveWipe stores the result of a wipe, if it has changed.
-func (f *file) saveWipe(lanes []wipedLane) error {
+func (w *writer) saveWipe(lanes []wipedLane) error {
 	hasRemoval := slices.ContainsFunc(lanes, func(l wipedLane) bool { return l.newestRemoval() > 0 })
-	if !hasRemoval && f.savedWipe == nil || slices.Equal(lanes, f.savedWipe) {
+	if !hasRemoval && w.savedWipe == nil || slices.Equal(lanes, w.savedWipe) {
 		return nil
 	}
-	f.savedWipe = lanes               // a failure is not retried, because the earlier record remains true
+	w.savedWipe = lanes               // a failure is not retried, because the earlier record remains true
 	encoded, _ := json.Marshal(lanes) // cannot fail for strings and numbers
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	err := f.transact(func() error {
-		if err := f.conn.Exec(createWipeRecord); err != nil {
+	return w.file.withConn(func(db *writeConn) error {
+		err := db.transact(func() error {
+			if err := db.raw().Exec(createWipeRecord); err != nil {
+				return err
+			}
+			return db.exec(`insert or replace into "@wiped" values (1, ?)`, string(encoded))
+		}, db.commit)
+		if err != nil {
 			return err
 		}
-		return f.exec(`insert or replace into "@wiped" values (1, ?)`, string(encoded))
-	}, f.commit)
-	if err != nil {
-		return err
-	}
-	return f.exec("pragma wal_checkpoint(passive)") // only checkpoints sync
+		return db.exec("pragma wal_checkpoint(passive)") // only checkpoints sync
+	})
 }
 
-// loadWipe sets f.dropped and the lanes of a file's tables from its record. Without one, no removal counts as wiped.
-func (f *file) loadWipe(tables []*table) {
-	err := f.conn.Query(`select lanes from "@wiped"`, func(row *sqlite.Stmt) error {
-		return json.Unmarshal(row.Column(0).Bytes(), &f.savedWipe)
+// loadWipe sets w.dropped and the lanes of a file's tables from its record. Without one, no removal counts as wiped.
+func (w *writer) loadWipe(db *writeConn, all []*table) {
+	err := db.raw().Query(`select lanes from "@wiped"`, func(row *sqlite.Stmt) error {
+		return json.Unmarshal(row.Column(0).Bytes(), &w.savedWipe)
 	})
 	if err != nil {
-		f.savedWipe = nil
+		w.savedWipe = nil
 	}
 	newest := map[uint32]wipedLane{}
 	unknown := retention.ViewProgress{AnyTopicUpTo: map[uint32]uint64{}}
-	for _, l := range f.savedWipe { // any of these tables may have been dropped since
+	for _, l := range w.savedWipe { // any of these tables may have been dropped since
 		progress := retention.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo, History: l.History}
-		f.dropped = append(f.dropped, progress)
+		w.dropped = append(w.dropped, progress)
 		if l.newestRemoval() > newest[l.Shard].newestRemoval() {
 			newest[l.Shard] = l
 			unknown.AnyTopicUpTo[l.Shard] = l.newestRemoval()
 		}
 	}
-	f.dropped = append(f.dropped, unknown)
-	for _, t := range tables {
+	w.dropped = append(w.dropped, unknown)
+	for _, t := range all {
 		for shard, l := range t.lanes {
 			c := t.progress.Cursors[shard]
 			l.started = c.Offset > 0
 			l.history = c.History
 			if l.started && c.History == newest[shard].History {
-				l.wiped = f.oldestWipe(t.plan.topic, shard, newest[shard].newestRemoval())
+				l.wiped = w.oldestWipe(t.plan.topic, shard, newest[shard].newestRemoval())
 			}
 		}
 	}
 }
 
 // oldestWipe returns the lowest recorded removal of a topic's tables in a shard, but at most upTo.
-func (f *file) oldestWipe(topic string, shard uint32, upTo uint64) uint64 {
-	for _, l := range f.savedWipe {
+func (w *writer) oldestWipe(topic string, shard uint32, upTo uint64) uint64 {
+	for _, l := range w.savedWipe {
 		if l.Topic == topic && l.Shard == shard {
 			upTo = min(upTo, l.UpTo)
 		}

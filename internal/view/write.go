@@ -2,11 +2,13 @@ package view
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
-	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -17,7 +19,7 @@ const maxCountedErrors = 10_000
 type update struct {
 	t *table
 	// write changes the table's rows. It is nil if only the progress changes.
-	write func(*file) error
+	write func(*writeConn) error
 	// advance changes the cursor of the runner's shard.
 	advance func(*cursor)
 	// only lists the changes if write affects no other streams than theirs.
@@ -33,7 +35,7 @@ type update struct {
 }
 
 // saveProgress is the write of an update that changes no rows, but must outlast a restart.
-func saveProgress(*file) error { return nil }
+func saveProgress(*writeConn) error { return nil }
 
 func (u *update) applyTo(p *progress, shard uint32) {
 	if u.advance != nil {
@@ -54,93 +56,126 @@ func (u *update) applyTo(p *progress, shard uint32) {
 	}
 }
 
-// writer runs the runners' transactions on one file. It alone changes the rows and the progress of tables.
+// errBatchTooLarge means that a batch must be repeated with fewer events: its rows take too much memory, or writing them
+// would delay queries.
+var errBatchTooLarge = errors.New("the rows of a batch are too large")
+
+// writer changes one file, and keeps the set in agreement with it. It alone changes the rows, the progress and the
+// definitions of tables. It is safe for concurrent use, and its callers hold no lock unless a method states otherwise.
 type writer struct {
-	tables  *tableSet
-	file    *file
-	writing *health.Progress // see reporter.writing
+	// file never changes.
+	file *file
+
+	set        *tableSet
+	largePages int          // the size from which a b-tree is filled or emptied in a hidden table
+	lastID     atomic.Int64 // the highest ID in @tables
+	// savedWipe is the record of the last wipe. Once the file is installed, only the wiper uses it.
+	savedWipe []wipedLane
+	// hasStatistics is set once the table sqlite_stat1 exists. The file lock guards it.
+	hasStatistics bool
+
+	// The set's lock guards the remaining fields. residue is set while deleted data may remain in the file, and dropped
+	// has the last progress of the dropped tables whose data may.
+	residue bool
+	dropped []retention.ViewProgress
+	// discarded lists the hidden tables that remain to be dropped. They receive no deletions, so no wipe completes
+	// meanwhile.
+	discarded []*hiddenTable
+}
+
+// newWriter returns the writer of a file. A b-tree of largePages or more is filled or emptied in a hidden table.
+func (s *tableSet) newWriter(f *file, largePages int) *writer {
+	return &writer{file: f, set: s, largePages: largePages}
+}
+
+// install shows the file and its tables to queries. It calls startRunners under the write lock, which must give each lane
+// a runner.
+func (w *writer) install(all []*table, startRunners func()) {
+	w.set.publish(func() {
+		w.set.replace(w, all)
+		startRunners()
+	})
 }
 
 // read calls visit in a transaction, unless the table has been dropped.
-func (w *writer) read(t *table, visit func(*file) error) error {
-	f := w.file
-	f.lockForRunner()
-	defer f.mu.Unlock()
-	if t.dropped {
-		return nil
-	}
-	return f.transact(func() error { return visit(f) }, f.commit)
+func (w *writer) read(t *table, visit func(*writeConn) error) error {
+	return w.file.withConnForRunner(func(db *writeConn) error {
+		if t.dropped {
+			return nil
+		}
+		return db.transact(func() error { return visit(db) }, db.commit)
+	})
 }
 
 // query is like read, for one statement.
 func (w *writer) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
-	return w.read(t, func(f *file) error { return f.query(sql, row, args...) })
+	return w.read(t, func(db *writeConn) error { return db.query(sql, row, args...) })
 }
-
-// reportCorruption has the file replaced.
-func (w *writer) reportCorruption(cause error) { w.file.damage.Store(&cause) }
 
 // commit applies updates atomically. If none of them writes rows, it changes only the state in memory: after a restart,
 // the same events and removals are found to have no effect again.
 func (w *writer) commit(shard uint32, updates ...*update) error {
-	f := w.file
 	apply := func() {
 		for _, u := range updates {
 			u.applyTo(&u.t.progress, shard)
 			u.t.updateBuildProgress()
 			if u.write != nil {
 				u.t.changes++
-				w.tables.watches.record(u)
+				w.set.watches.record(u)
 			}
-			f.residue = f.residue || u.removes
+			w.residue = w.residue || u.removes
 		}
 	}
 	if !slices.ContainsFunc(updates, func(u *update) bool { return u.write != nil }) {
-		w.tables.publish(apply)
+		w.set.publish(apply)
 		return nil
 	}
 	const activity = "writing to the file of the views"
-	w.writing.Working(activity)
-	f.lockForRunner()
-	defer f.mu.Unlock()
-	w.writing.Working(activity) // the previous writer has ended the wait
-	defer w.writing.Idle()
-	write := func() error {
-		for _, u := range updates {
-			if err := w.write(shard, u); err != nil {
-				return err
+	w.set.writing.Working(activity)
+	return w.file.withConnForRunner(func(db *writeConn) error {
+		w.set.writing.Working(activity) // the previous writer has ended the wait
+		defer w.set.writing.Idle()
+		write := func() error {
+			for _, u := range updates {
+				if err := w.write(db, shard, u); err != nil {
+					return err
+				}
 			}
+			return nil
 		}
-		return nil
-	}
-	err := w.tables.transact(f, write, apply)
-	if err != nil { // the write-ahead log may keep the rows, and no removal would find them in a table
-		w.tables.update(func() { f.residue = true })
-	}
-	return err
+		err := w.set.transact(db, write, apply)
+		if err != nil { // the write-ahead log may keep the rows, and no removal would find them in a table
+			w.set.update(func() { w.residue = true })
+		}
+		return err
+	})
 }
 
 // write writes the rows of an update, and the progress that results from it.
-func (w *writer) write(shard uint32, u *update) (err error) {
-	t, f := u.t, w.file
+func (w *writer) write(db *writeConn, shard uint32, u *update) (err error) {
+	t := u.t
 	if u.write == nil || t.dropped {
 		return nil
 	}
-	if u.growth, err = t.writeRows(f, u.write); err != nil {
+	if u.growth, err = t.writeRows(db, u.write); err != nil {
 		return err
 	}
-	if err := t.updateBuilds(f); err != nil {
-		return err
+	for _, b := range t.builds {
+		if err := b.update(db, t.names); err != nil {
+			return err
+		}
 	}
 	var p progress
-	w.tables.inspect(func() { p = t.progress.clone() })
+	w.set.inspect(func() { p = t.progress.clone() })
 	if p.Errors > 0 || u.mapped != nil && u.mapped.hasErrors {
-		if u.errors, err = f.integer("select count(*) from (select 1 from "+t.name()+" where _error is not null limit ?)", maxCountedErrors); err != nil {
+		sql := "select count(*) from (select 1 from " + t.names.rows + " where _error is not null limit ?)"
+		u.errors, err = db.integer(sql, maxCountedErrors)
+		if err != nil {
 			return err
 		}
 	}
 	if u.errors > 0 && t.plan.captured {
-		u.unfit, err = t.unfitColumns(f)
+		u.unfit, err = t.unfitColumns(db)
 		if err != nil {
 			return err
 		}
@@ -149,38 +184,38 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	p.TextColumns = t.textColumns()
 	p.TextNotations = t.textNotations()
 	p.Dates = t.plan.heldDates()
-	p.Int64Columns, p.StateTextColumns = t.int64Columns()
+	p.Int64Columns, p.StateTextColumns = t.plan.int64Columns()
 	encoded, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	return f.exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
+	return db.exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
 }
 
 // writeChanges applies the changes of one shard to the rows and their history, in order. It fails with
 // errBatchTooLarge if mustYield, which may be nil, returns true between two changes.
-func (t *table) writeChanges(f *file, shard uint32, changes []change, mustYield func() bool) error {
-	versions := t.newVersionWriter(f, shard, changes)
-	deleteStream := "delete from " + t.name() + " where key = ?"
+func (t *table) writeChanges(db *writeConn, shard uint32, changes []change, mustYield func() bool) error {
+	versions := t.newVersionWriter(db, shard, changes)
+	deleteStream := "delete from " + t.names.rows + " where key = ?"
 	for i := range changes {
 		if i > 0 && mustYield != nil && mustYield() {
 			return errBatchTooLarge
 		}
 		c := &changes[i]
 		if t.def.Spec.KeepUnchanged && c.clear && !c.purge {
-			if err := t.replaceItems(f, versions, c); err != nil {
+			if err := t.replaceItems(db, versions, c); err != nil {
 				return err
 			}
 			continue
 		}
 		if c.clear {
-			if err := f.exec(deleteStream, c.key); err != nil {
+			if err := db.exec(deleteStream, c.key); err != nil {
 				return err
 			}
 		}
 		for _, row := range c.rows {
 			t.observeValues(row)
-			if err := f.exec(t.upsert(c.missing), row...); err != nil {
+			if err := db.exec(t.upsert(c.missing), row...); err != nil {
 				return err
 			}
 		}
@@ -201,18 +236,18 @@ func (t *table) upsert(missing string) string {
 	}
 	p := t.plan
 	// Without the alias, a view named excluded would hide the new row.
-	sql := "insert into " + t.name() + ` as "@row" values (?` + strings.Repeat(", ?", len(p.columns)-1) + ")"
+	sql := "insert into " + t.names.rows + ` as "@row" values (?` + strings.Repeat(", ?", len(p.columns)-1) + ")"
 	if p.folds() || t.def.Spec.KeepUnchanged {
-		sql += " on conflict (" + quoteAll(p.primaryKey()) + ") do update set " + replaceColumns(p.columns)
-	} else if !p.perEvent && p.split == nil {
+		sql += " on conflict (" + sqlite.QuoteList(p.primaryKey()) + ") do update set " + replaceColumns(p.columns)
+	} else if !p.perEvent && !p.isSplit() {
 		sql += " on conflict (key) do update set revision = excluded.revision, recorded = excluded.recorded"
 		resolved := map[string]any{"delete": nil}
-		for i, x := range p.values {
+		for i, c := range p.ownColumns() {
 			if missing == "" || missing[i] == 0 {
-				sql += fmt.Sprintf(", %[1]s = excluded.%[1]s", sqlite.Quote(x.name))
-				resolved[x.name] = nil
+				sql += fmt.Sprintf(", %[1]s = excluded.%[1]s", sqlite.Quote(c.Name))
+				resolved[c.Name] = nil
 			} else {
-				delete(resolved, x.name) // a column may be named delete
+				delete(resolved, c.Name) // a column may be named delete
 			}
 		}
 		patch, _ := json.Marshal(resolved) // cannot fail; column names contain no quotes

@@ -156,7 +156,7 @@ func isWrite(sql string) bool {
 
 // createEmpty returns the statements that create tables with the names and columns of a view's.
 func createEmpty(t *view.Table) string {
-	sql := "create table " + sqlite.Quote(t.Name) + "(" + view.DeclareColumns(t.Columns) + ");"
+	sql := view.CreateTable(sqlite.Quote(t.Name), t.Columns) + ";"
 	if len(t.Search) > 0 {
 		sql += view.CreateSearch(sqlite.Quote(t.Name+"_search"), t.Search)
 	}

@@ -233,6 +233,21 @@ func (c *Conn) Query(sql string, row func(*Stmt) error, args ...any) error {
 // Quote returns name as an SQL identifier.
 func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
+// Unquote reverses Quote.
+func Unquote(name string) string { return strings.ReplaceAll(name[1:len(name)-1], `""`, `"`) }
+
+// QuoteEach applies Quote to each name.
+func QuoteEach(names []string) []string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = Quote(name)
+	}
+	return quoted
+}
+
+// QuoteList returns the quoted names, separated by commas.
+func QuoteList(names []string) string { return strings.Join(QuoteEach(names), ", ") }
+
 // Error is an error that SQLite reported.
 type Error struct {
 	Code    int // the extended result code

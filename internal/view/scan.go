@@ -1,0 +1,31 @@
+package view
+
+import "github.com/gesta-db/gesta/internal/resource"
+
+// scan is a long read of a table, during which the caller holds no lock.
+type scan struct {
+	t *table
+	// These fields have the values from when the scan began.
+	names       tableNames
+	spec        resource.View
+	alterations int
+}
+
+// beginScan notes a table's names and indexes. The caller holds the file lock.
+func (t *table) beginScan() scan {
+	return scan{t: t, names: t.names, spec: t.def.Spec, alterations: t.statistics.alterations}
+}
+
+// endScan returns the error of a scan, or else calls save. It does neither if the table was dropped, renamed or indexed
+// meanwhile.
+func (w *writer) endScan(s scan, failure error, save func(*writeConn) error) error {
+	return w.file.withConn(func(db *writeConn) error {
+		if s.t.dropped || s.t.statistics.alterations != s.alterations {
+			return nil
+		}
+		if failure != nil {
+			return failure
+		}
+		return save(db)
+	})
+}
