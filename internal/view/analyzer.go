@@ -17,7 +17,7 @@ const (
 func runAnalyzer(ctx context.Context, w *writer, logger *slog.Logger) {
 	for retry.Sleep(ctx, statisticsInterval) == nil {
 		if err := w.analyze(ctx); err != nil && ctx.Err() == nil {
-			logger.Warn("cannot update the statistics of the views; retrying", "file", w.file.path, "error", err)
+			logger.Warn("cannot update the statistics of the views; retrying", "file", w.file.Path, "error", err)
 			_ = retry.Sleep(ctx, statisticsRetryInterval)
 		}
 	}

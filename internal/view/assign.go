@@ -46,7 +46,7 @@ func (r *reconciler) assignTable(t *table, want definition, version *uint32, ser
 	next := want
 	if t != nil {
 		next = t.def
-	} else if serving != nil && serving.plan.topic == want.Spec.Topic {
+	} else if serving != nil && serving.plan.Topic == want.Spec.Topic {
 		next.StateVersion = serving.def.StateVersion // that of the last handlers, if none is attached
 	}
 	next.Name = want.Name

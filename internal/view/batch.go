@@ -13,11 +13,12 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // batch is a sequence of whole commits.
 type batch struct {
-	records []record
+	records []rowmap.Record
 	bytes   int
 	commits int
 	end     position.Position
@@ -35,9 +36,9 @@ func (b *batch) add(events [][]byte) error {
 	b.bytes, b.records = b.bytes+size, slices.Grow(b.records, len(events))
 	for _, e := range events {
 		arena = append(arena, e...)
-		b.records = append(b.records, record{encoded: arena[len(arena)-len(e) : len(arena) : len(arena)]})
+		b.records = append(b.records, rowmap.Record{Encoded: arena[len(arena)-len(e) : len(arena) : len(arena)]})
 		r := &b.records[len(b.records)-1]
-		if err := eventwire.ViewRecorded(r.encoded, &r.View); err != nil {
+		if err := eventwire.ViewRecorded(r.Encoded, &r.View); err != nil {
 			return err
 		}
 	}
@@ -47,11 +48,11 @@ func (b *batch) add(events [][]byte) error {
 // read returns the batch after a cursor. The shared runner scans the end of the log, which is in memory, and other runners
 // use the index of their topic.
 func (r *runner) read(ctx context.Context, members []member, after cursor, end feed.Mark) (*batch, error) {
-	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(members[0].plan.topic), ReportEnd: true, Commits: true}
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(members[0].plan.Topic), ReportEnd: true, Commits: true}
 	if r.shared {
 		topics := topicSet{}
 		for _, m := range members {
-			topics[m.plan.topic] = true
+			topics[m.plan.Topic] = true
 		}
 		spec.Scope, spec.Shard, spec.Topic, spec.Where = event.ScopeAll, r.shard, nil, topics
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 )
 
 const (
@@ -52,7 +53,7 @@ type batchStep func() (more bool, err error)
 // batcher runs the jobs of one background goroutine in short transactions, between those of the runners.
 type batcher struct {
 	o            *maintainOptions
-	file         *file
+	file         *dbfile.File
 	erasureWaits *atomic.Bool  // see wiper.erasureWaits
 	wake         chan struct{} // signaled when there may be a new job
 
@@ -64,9 +65,9 @@ func (b *batcher) serve(ctx context.Context, failure string, work func(context.C
 	backoff := retry.Backoff{Min: time.Second, Max: 30 * time.Second}
 	for ctx.Err() == nil {
 		err := errs.Guard(func() error { return work(ctx) })
-		b.file.noteError(err)
+		b.file.NoteError(err)
 		if err != nil && ctx.Err() == nil {
-			b.o.Logger.Error(failure, "file", b.file.path, "error", err)
+			b.o.Logger.Error(failure, "file", b.file.Path, "error", err)
 			_ = backoff.Wait(ctx)
 			continue
 		}
@@ -80,7 +81,7 @@ func (b *batcher) serve(ctx context.Context, failure string, work func(context.C
 
 // repeat runs batches until a step reports that there is no more. Each calls begin for its step, because the schema may
 // have changed since the last.
-func (b *batcher) repeat(ctx context.Context, begin func(*writeConn) (batchStep, error)) error {
+func (b *batcher) repeat(ctx context.Context, begin func(*dbfile.Conn) (batchStep, error)) error {
 	for {
 		if err := b.awaitReaders(ctx); err != nil {
 			return err
@@ -98,13 +99,13 @@ func (b *batcher) repeat(ctx context.Context, begin func(*writeConn) (batchStep,
 			return err
 		}
 		if b.o.Waiters.waitedRecently() {
-			b.file.checkpointAbove(busyCheckpointBytes)
+			b.file.CheckpointAbove(busyCheckpointBytes)
 		}
 	}
 }
 
-func (b *batcher) runBatch(begin func(*writeConn) (batchStep, error)) (more bool, err error) {
-	err = b.file.transact(func(db *writeConn) error {
+func (b *batcher) runBatch(begin func(*dbfile.Conn) (batchStep, error)) (more bool, err error) {
+	err = b.file.Transact(func(db *dbfile.Conn) error {
 		step, err := begin(db)
 		if err != nil {
 			return err
@@ -112,7 +113,7 @@ func (b *batcher) runBatch(begin func(*writeConn) (batchStep, error)) (more bool
 		deadline := time.Now().Add(batchTime)
 		for range stepsPerBatch {
 			more, err = step()
-			if err != nil || !more || b.file.hasWaitingRunners() || time.Now().After(deadline) {
+			if err != nil || !more || b.file.HasWaitingRunners() || time.Now().After(deadline) {
 				break
 			}
 		}
@@ -123,7 +124,7 @@ func (b *batcher) runBatch(begin func(*writeConn) (batchStep, error)) (more bool
 
 // awaitReaders waits while readers pin too much of the write-ahead log, unless an erasure is waiting.
 func (b *batcher) awaitReaders(ctx context.Context) error {
-	for b.file.pinnedLogBytes() >= b.o.Batching.PinnedBytes {
+	for b.file.PinnedLogBytes() >= b.o.Batching.PinnedBytes {
 		if b.pinnedSince.IsZero() {
 			b.pinnedSince = time.Now()
 		}

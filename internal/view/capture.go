@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // captureState holds what the runner of a captured view has found out about the source's table, so that a query of the
@@ -19,7 +20,7 @@ type captureState struct {
 	// coverage is that of the shard to which the source writes. It is nil for other views, and never changes.
 	coverage *coveragelog.Shard
 	// newestLayout is what the runner has last read about the source's table.
-	newestLayout atomic.Pointer[layout]
+	newestLayout atomic.Pointer[rowmap.Layout]
 	// expiredUpTo is the highest offset that the topic has lost to a retention limit, or 0.
 	expiredUpTo atomic.Uint64
 	// hasForeignRows is set if the table has rows that a source of another name has left.
@@ -33,8 +34,8 @@ type captureState struct {
 }
 
 // sourceOf returns the source that captures the table of a layout. It needs no lock.
-func (t *table) sourceOf(l *layout) (resource.Resource, bool) {
-	meta, name, topic := t.o.Meta, l.Source, t.plan.topic
+func (t *table) sourceOf(l *rowmap.Layout) (resource.Resource, bool) {
+	meta, name, topic := t.o.Meta, l.Source, t.plan.Topic
 	if r, exists := meta.Resource(resource.KindSource, name); exists {
 		return r, true
 	}
@@ -61,7 +62,7 @@ func (t *table) sourceCaveat(offset uint64, isEnd bool) caveat {
 		return caveat{}
 	}
 	r, exists := t.sourceOf(l)
-	u := cmp.Or(t.capture.coverage.CheckPresent(t.plan.topic, offset, isEnd), t.checkTakeover(l, offset))
+	u := cmp.Or(t.capture.coverage.CheckPresent(t.plan.Topic, offset, isEnd), t.checkTakeover(l, offset))
 	if u == nil && !t.capture.isExamined.Load() { // the runner of another table has read the records
 		u = &coverage.Uncovered{Span: coverage.Span{Reason: coveragelog.Unread}}
 	}
@@ -75,7 +76,7 @@ func (t *table) sourceCaveat(offset uint64, isEnd bool) caveat {
 		c.text = fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
 	case t.hasExpiredRows():
 		c.text = fmt.Sprintf("retention has deleted events of topic %s; use keep: newest instead of a limit, "+
-			"and run gesta sources resync %s", t.plan.topic, r.Name)
+			"and run gesta sources resync %s", t.plan.Topic, r.Name)
 	case u != nil:
 		u.Source = cmp.Or(u.Source, r.Name)
 		c.text = coveragelog.Explain(u, false)
@@ -104,7 +105,7 @@ func differsFromTable(view, cause string) notice.Notice {
 // hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
 func (t *table) hasExpiredRows() bool {
 	upTo := t.capture.expiredUpTo.Load()
-	return upTo > 0 && !t.capture.coverage.ResyncedAfter(t.plan.topic, upTo)
+	return upTo > 0 && !t.capture.coverage.ResyncedAfter(t.plan.Topic, upTo)
 }
 
 // cleanTakeover states that the table has no rows of a former source from the offset Since until the next takeover.
@@ -114,13 +115,13 @@ type cleanTakeover struct {
 }
 
 // isClean reports whether a takeover is known to have left no rows at an offset.
-func (c *captureState) isClean(o takeover, offset uint64) bool {
+func (c *captureState) isClean(o rowmap.Takeover, offset uint64) bool {
 	clean := c.cleanTakeover.Load()
 	return clean != nil && clean.Takeover == o.Offset && clean.Since <= offset
 }
 
 // checkTakeover returns a finding if the table has rows at an offset that an unrecorded takeover has left, or nil.
-func (t *table) checkTakeover(l *layout, offset uint64) *coverage.Uncovered {
+func (t *table) checkTakeover(l *rowmap.Layout, offset uint64) *coverage.Uncovered {
 	if !t.capture.hasForeignRows.Load() || len(l.Takeovers) == 0 || offset < l.Takeovers[0].Offset {
 		return nil
 	}
@@ -135,7 +136,7 @@ func (t *Table) CheckPastColumns(offset uint64, reads func(column string) bool) 
 		return nil
 	}
 	for _, origin := range l.Origins {
-		if offset >= origin.Offset || !t.t.plan.dependsOn(origin.Name, reads) {
+		if offset >= origin.Offset || !t.t.plan.DependsOn(origin.Name, reads) {
 			continue
 		}
 		change := "did not exist"

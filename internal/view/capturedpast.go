@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // CheckCapturedPast returns a warning if a view of a captured table may not show a state that its database had at a point.
@@ -23,7 +24,7 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 	if l == nil || t.capture.coverage == nil {
 		return nil, nil
 	}
-	u, err := t.capture.coverage.CheckCapture(ctx, t.plan.topic, at)
+	u, err := t.capture.coverage.CheckCapture(ctx, t.plan.Topic, at)
 	if err == nil && u == nil {
 		u, err = checkPastTakeover(ctx, t, l, at.Position)
 	}
@@ -109,7 +110,7 @@ func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *table) (string
 	if err != nil {
 		return "", err
 	}
-	pending, err := fallback.HasPendingSnapshot(checkpoint, t.plan.topic)
+	pending, err := fallback.HasPendingSnapshot(checkpoint, t.plan.Topic)
 	if err != nil || !pending {
 		return "", err
 	}
@@ -117,17 +118,17 @@ func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *table) (string
 }
 
 // checkPastTakeover returns a finding if the table had rows at a position that an unrecorded takeover had left, or nil.
-func checkPastTakeover(ctx context.Context, t *table, l *layout, at position.Position) (*coverage.Uncovered, error) {
-	i := slices.IndexFunc(l.Takeovers, func(o takeover) bool { return o.Offset <= at.Offset })
+func checkPastTakeover(ctx context.Context, t *table, l *rowmap.Layout, at position.Position) (*coverage.Uncovered, error) {
+	i := slices.IndexFunc(l.Takeovers, func(o rowmap.Takeover) bool { return o.Offset <= at.Offset })
 	if i < 0 || t.capture.isClean(l.Takeovers[i], at.Offset) {
 		return nil, nil
 	}
 	last := l.Takeovers[i]
-	isRecorded, err := t.capture.coverage.WasRecording(ctx, t.plan.topic, last.Source, last.Time)
+	isRecorded, err := t.capture.coverage.WasRecording(ctx, t.plan.Topic, last.Source, last.Time)
 	if err != nil || isRecorded {
 		return nil, err
 	}
-	search := fallback.ForeignRow{Topic: t.plan.topic, Source: last.Source, Takeover: last.Offset}
+	search := fallback.ForeignRow{Topic: t.plan.Topic, Source: last.Source, Takeover: last.Offset}
 	found, err := t.capture.coverage.HadForeignRows(ctx, search, at)
 	if err != nil || !found {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema, the planner's
@@ -23,22 +24,22 @@ type Table struct {
 	Name, Stored string
 	Topic        string
 	// Columns includes the built-in columns.
-	Columns []Column
+	Columns []rowmap.Column
 	Search  []string
 	Indexes [][]string
 	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
 	History, HistoryOf *Table
 
 	t      *table
-	layout *layout // nil unless the view is captured
+	layout *rowmap.Layout // nil unless the view is captured
 }
 
 // PrimaryKey returns the columns that identify a row.
 func (t *Table) PrimaryKey() []string {
 	if t.HistoryOf != nil {
-		return append(t.t.plan.primaryKey(), "_from")
+		return append(t.t.plan.PrimaryKey(), "_from")
 	}
-	return t.t.plan.primaryKey()
+	return t.t.plan.PrimaryKey()
 }
 
 // Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // definition is the stored description of a table.
@@ -19,7 +20,7 @@ type definition struct {
 	// Schemas is the fingerprint of the topic's migrations.
 	Schemas uint64 `json:"schemas"`
 	// Layout describes the table of a captured view. Spec then includes its columns, without values.
-	Layout *layout `json:"layout,omitempty"`
+	Layout *rowmap.Layout `json:"layout,omitempty"`
 	// StateVersion is the version that the table is built for; see table.version.
 	StateVersion uint32 `json:"state_version"`
 	// FoldID is Deployment.FoldID from when the table was created.
@@ -105,7 +106,7 @@ func (s *tableSet) expandCaptured(d *definition) {
 	s.inspect(func() {
 		for _, t := range s.all {
 			l := t.capture.newestLayout.Load()
-			if l == nil || t.def.Resource != d.Resource || t.plan.topic != d.Spec.Topic || !t.isValid() {
+			if l == nil || t.def.Resource != d.Resource || t.plan.Topic != d.Spec.Topic || !t.isValid() {
 				continue
 			}
 			if d.Layout == nil || l.Offset >= d.Layout.Offset {
@@ -113,5 +114,5 @@ func (s *tableSet) expandCaptured(d *definition) {
 			}
 		}
 	})
-	d.Layout.expand(&d.Spec)
+	d.Layout.Expand(&d.Spec)
 }

@@ -1,6 +1,10 @@
 package view
 
-import "context"
+import (
+	"context"
+
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+)
 
 // dropper empties and drops the hidden tables that schema changes have discarded.
 type dropper struct {
@@ -32,8 +36,8 @@ func (d dropper) empty(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	return d.repeat(ctx, func(db *writeConn) (batchStep, error) {
-		tree, err := db.raw().Tree(name)
+	return d.repeat(ctx, func(db *dbfile.Conn) (batchStep, error) {
+		tree, err := db.Raw().Tree(name)
 		return func() (bool, error) { return tree.DeleteFirst(d.o.Batching.StepRows, stepPages) }, err
 	})
 }

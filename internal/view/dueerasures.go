@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -56,20 +57,20 @@ func (s *shardErasures) isUnreadable() bool {
 // dueErasures finds out whether receipts wait for a file. Only the wiper uses it.
 type dueErasures struct {
 	o      *maintainOptions
-	file   *file
+	file   *dbfile.File
 	shards map[uint32]*shardErasures
 	// updated has the shards that were read in the wiper's current round.
 	updated map[uint32]bool
 }
 
-func loadDueErasures(o *maintainOptions, f *file) *dueErasures {
+func loadDueErasures(o *maintainOptions, f *dbfile.File) *dueErasures {
 	d := &dueErasures{o: o, file: f, shards: map[uint32]*shardErasures{}, updated: map[uint32]bool{}}
 	add := func(row *sqlite.Stmt) error {
 		s := &shardErasures{}
 		d.shards[uint32(row.Column(0).Int())] = s
 		return json.Unmarshal(row.Column(1).Bytes(), s)
 	}
-	err := f.withConn(func(db *writeConn) error { return db.raw().Query(`select shard, state from "@erasures"`, add) })
+	err := f.WithConn(func(db *dbfile.Conn) error { return db.Raw().Query(`select shard, state from "@erasures"`, add) })
 	if err != nil { // usually, the table does not exist
 		clear(d.shards)
 	}
@@ -163,10 +164,10 @@ func (s *shardErasures) addBatch(b event.Batch) error {
 
 func (d *dueErasures) save(shard uint32, s *shardErasures) error {
 	encoded, _ := json.Marshal(s) // cannot fail for strings and numbers
-	return d.file.transact(func(db *writeConn) error {
-		if err := db.raw().Exec(createDueErasures); err != nil {
+	return d.file.Transact(func(db *dbfile.Conn) error {
+		if err := db.Raw().Exec(createDueErasures); err != nil {
 			return err
 		}
-		return db.exec(`insert or replace into "@erasures" values (?, ?)`, int64(shard), string(encoded))
+		return db.Exec(`insert or replace into "@erasures" values (?, ?)`, int64(shard), string(encoded))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // The erasure of a single event leaves the snapshots that were derived from it. A history of states would make them
@@ -35,7 +36,7 @@ func isInSpans(spans []span, offset uint64) bool {
 }
 
 // withheldStates returns, by key, the offsets for which a table must not store states. It covers the streams of records.
-func (r *runner) withheldStates(ctx context.Context, m member, records []*record) (map[string][]span, error) {
+func (r *runner) withheldStates(ctx context.Context, m member, records []*rowmap.Record) (map[string][]span, error) {
 	if !m.history {
 		return nil, nil
 	}
@@ -80,7 +81,7 @@ func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, e
 		return erased, nil
 	}
 	spec := event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.topic + ":"),
+		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.Topic + ":"),
 		From: r.point(erased.readUpTo), ReportEnd: true,
 	}
 	for b, err := range logscan.Resume(ctx, r.readerSince(removal), spec) {
@@ -91,7 +92,7 @@ func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, e
 			*erased = erasedEvents{}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("cannot read the erasures of %s: %w", m.plan.topic, err)
+			return nil, fmt.Errorf("cannot read the erasures of %s: %w", m.plan.Topic, err)
 		}
 	}
 	erased.removal = removal

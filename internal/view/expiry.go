@@ -7,6 +7,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -30,20 +32,20 @@ type expiryCheck struct {
 
 func (r *runner) newExpiryCheck(m member, removal uint64) *expiryCheck {
 	// Rules and versions depend on every event, and a state is recomputed from a single one anyway.
-	enabled := !m.plan.hasRules() && !m.history && !m.plan.withState
+	enabled := !m.plan.HasRules() && !m.history && !m.plan.WithState
 	return &expiryCheck{r: r, m: m, removal: removal, supersededBelow: map[string]uint64{}, enabled: enabled}
 }
 
 // isSuperseded reports whether the rows are certain to be the same without a removed event. A failure disables the
 // check, so that it cannot delay an erasure. The recomputation then reports the cause.
-func (x *expiryCheck) isSuperseded(ctx context.Context, removed *change) bool {
-	hasOwnRow := x.m.plan.perEvent && !removed.tombstone
+func (x *expiryCheck) isSuperseded(ctx context.Context, removed *rowmap.Change) bool {
+	hasOwnRow := x.m.plan.PerEvent && !removed.Tombstone
 	if !x.enabled || hasOwnRow {
 		return false
 	}
-	below, isChecked := x.supersededBelow[removed.key]
+	below, isChecked := x.supersededBelow[removed.Key]
 	if isChecked {
-		return removed.offset < below
+		return removed.Offset < below
 	}
 	below, err := x.checkStream(ctx, removed)
 	if err != nil {
@@ -53,16 +55,16 @@ func (x *expiryCheck) isSuperseded(ctx context.Context, removed *change) bool {
 	if len(x.supersededBelow) == maxCheckedStreams {
 		clear(x.supersededBelow)
 	}
-	x.supersededBelow[removed.key] = below
-	return removed.offset < below
+	x.supersededBelow[removed.Key] = below
+	return removed.Offset < below
 }
 
 // checkStream returns the value of supersededBelow for the stream of a removed event.
-func (x *expiryCheck) checkStream(ctx context.Context, removed *change) (uint64, error) {
+func (x *expiryCheck) checkStream(ctx context.Context, removed *rowmap.Change) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	stream := event.ReadSpec{
-		Scope: event.ScopeStream, Topic: []byte(x.m.plan.topic), Key: []byte(removed.key),
+		Scope: event.ScopeStream, Topic: []byte(x.m.plan.Topic), Key: []byte(removed.Key),
 		From: event.Point{Kind: event.Start},
 	}
 	first, err := logscan.First(ctx, x.r.readerSince(x.removal), stream)
@@ -73,10 +75,10 @@ func (x *expiryCheck) checkStream(ctx context.Context, removed *change) (uint64,
 	if first != nil {
 		retainedFrom = first.Offset
 	}
-	if x.m.plan.perEvent { // the tombstone has deleted only the rows of earlier events
+	if x.m.plan.PerEvent { // the tombstone has deleted only the rows of earlier events
 		return retainedFrom, nil
 	}
-	if retainedFrom < removed.offset || retainedFrom > x.m.Offset {
+	if retainedFrom < removed.Offset || retainedFrom > x.m.Offset {
 		return 0, nil
 	}
 	accounted, err := x.accountsForRows(ctx, stream, retainedFrom)
@@ -92,10 +94,10 @@ func (x *expiryCheck) accountsForRows(ctx context.Context, stream event.ReadSpec
 	if err != nil {
 		return false, err
 	}
-	if !exists && !x.m.plan.captured { // a captured row may have failed where because of an earlier value
+	if !exists && !x.m.plan.Captured { // a captured row may have failed where because of an earlier value
 		return true, nil
 	}
-	to := newMapper(x.m.plan)
+	to := rowmap.NewMapper(x.m.plan)
 	stream.Backwards = true
 	for at := x.m.cursor; at.Offset >= retainedFrom; {
 		stream.From = x.r.point(at)
@@ -106,15 +108,15 @@ func (x *expiryCheck) accountsForRows(ctx context.Context, stream event.ReadSpec
 				return false, err
 			}
 			at.Offset = e.Offset - 1
-			r := &record{encoded: e.Encoded, View: e.View}
-			if to.captured && needsCapturedRow(r) {
+			r := &rowmap.Record{Encoded: e.Encoded, View: e.View}
+			if to.Captured && rowmap.NeedsCapturedRow(r) {
 				continue
 			}
-			c, hasEffect := to.mapEvent(r)
+			c, hasEffect := to.MapEvent(r)
 			if !hasEffect {
 				continue
 			}
-			unaccounted = slices.DeleteFunc(unaccounted, c.sets)
+			unaccounted = slices.DeleteFunc(unaccounted, c.Sets)
 			if len(unaccounted) == 0 {
 				return true, nil
 			}
@@ -127,11 +129,11 @@ func (x *expiryCheck) accountsForRows(ctx context.Context, stream event.ReadSpec
 func (x *expiryCheck) storedValues(key string) (exists bool, values []int, err error) {
 	visit := func(row *sqlite.Stmt) (err error) {
 		exists = true
-		values, err = x.m.plan.mergedValues(row)
+		values, err = x.m.plan.MergedValues(row)
 		return err
 	}
-	err = x.r.writer.read(x.m.table, func(db *writeConn) error {
-		return db.query("select * from "+x.m.names.rows+" where key = ? limit 1", visit, key)
+	err = x.r.writer.read(x.m.table, func(db *dbfile.Conn) error {
+		return db.Query("select * from "+x.m.names.Rows+" where key = ? limit 1", visit, key)
 	})
 	return exists, values, err
 }

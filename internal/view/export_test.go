@@ -4,5 +4,5 @@ package view
 // that lock would stop virtual time.
 func (s *Store) SimulateWaitingQuery() {
 	s.waiters.recordWait()
-	s.tables.inspect(func() { s.tables.file().addWaitingRunners(1) })
+	s.tables.inspect(func() { s.tables.file().AddWaitingRunners(1) })
 }

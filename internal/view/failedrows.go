@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -26,12 +27,12 @@ type retryPass struct {
 
 // pendingRetries returns the table's current pass, and whether it has work.
 func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
-	if !m.plan.withState || !m.Built {
+	if !m.plan.WithState || !m.Built {
 		return pass, false
 	}
 	pass = m.lane.retries
 	pending = r.scheduler.mayRetry(m)
-	if d := r.o.States.Deployment(m.plan.topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
+	if d := r.o.States.Deployment(m.plan.Topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
 		pass = retryPass{profiles: d.Profiles, lastAttach: d.LastAttach}
 	}
 	return pass, pending && !pass.done
@@ -40,7 +41,7 @@ func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
 // retryFailedRows computes the next failed rows again, and reports whether more may remain.
 func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err error) {
 	pass, pending := r.pendingRetries(m)
-	topic, exists := r.o.Topic([]byte(m.plan.topic))
+	topic, exists := r.o.Topic([]byte(m.plan.Topic))
 	if !pending || !exists {
 		return false, nil
 	}
@@ -54,8 +55,8 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 		}
 		return nil
 	}
-	err = r.writer.read(m.table, func(db *writeConn) error {
-		return db.query(failedKeysQuery(m.table), addKey, `"`+foldFailure, pass.lastKey, min(r.limit, retriesPerStep))
+	err = r.writer.read(m.table, func(db *dbfile.Conn) error {
+		return db.Query(failedKeysQuery(m.table), addKey, `"`+foldFailure, pass.lastKey, min(r.limit, retriesPerStep))
 	})
 	if err == nil && len(keys) > 0 {
 		err = r.recomputeStreams(ctx, m, keys)
@@ -70,9 +71,9 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 // failedKeysQuery returns the query for the next keys that have errors, and for whether a given one is among them.
 // Skipping the others would occupy the writer for as long as there are any. The caller holds file.mu.
 func failedKeysQuery(t *table) string {
-	failed := t.names.rows + " indexed by " + t.internal(" errors")
+	failed := t.names.Rows + " indexed by " + t.internal(" errors")
 	if t.history {
-		failed = t.names.history + " indexed by " + t.internal(" history errors")
+		failed = t.names.History + " indexed by " + t.internal(" history errors")
 	}
 	return "select key, max(instr(_error, ?)) from " + failed +
 		" where _error is not null and key > ? group by key order by key limit ?"

@@ -61,7 +61,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, foldCheckReason
 		case t.isForeign() || (n.demand.marks != nil && !t.isValid()):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
-		case v.exact && t.capture.newestLayout.Load().lacksSourceTypes():
+		case v.exact && t.capture.newestLayout.Load().LacksSourceTypes():
 			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
 		case v.exact && s.isConvertingSearch(t):
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
 )
 
 // hiddenTable holds a b-tree that is being filled or emptied. It has the names of a table that does not serve, and a row
@@ -24,18 +26,18 @@ func newHiddenTable(id int64, of *definition) *hiddenTable {
 }
 
 // internal is like table.internal.
-func (h *hiddenTable) internal(suffix string) string { return internalName(h.id, suffix) }
+func (h *hiddenTable) internal(suffix string) string { return indexes.InternalName(h.id, suffix) }
 
 // register adds the table to @tables. Its cursors are beyond the end of every log. An earlier release therefore never
 // writes to it, and confirms no erasure in its topic before dropping it.
-func (h *hiddenTable) register(db *writeConn) error {
+func (h *hiddenTable) register(db *dbfile.Conn) error {
 	p := progress{Cursors: map[uint32]cursor{}}
 	for _, shard := range h.def.Topic.Shards {
 		p.Cursors[shard] = cursor{Offset: math.MaxInt64}
 	}
 	def, _ := json.Marshal(h.def) // neither can fail for strings and numbers
 	state, _ := json.Marshal(p)
-	return db.exec(`insert into "@tables" values (?, ?, ?)`, h.id, string(def), string(state))
+	return db.Exec(`insert into "@tables" values (?, ?, ?)`, h.id, string(def), string(state))
 }
 
 // firstDiscarded reports whether a hidden table remains to be dropped. tree is the unquoted name of the b-tree that the
@@ -51,7 +53,7 @@ func (w *writer) firstDiscarded() (tree string, exists bool) {
 
 // dropFirstDiscarded drops that table. If an earlier run has left it, that discards its large b-trees.
 func (w *writer) dropFirstDiscarded() error {
-	return w.file.withConn(func(db *writeConn) error {
+	return w.file.WithConn(func(db *dbfile.Conn) error {
 		var h *hiddenTable
 		w.set.inspect(func() { h = w.discarded[0] })
 		c := w.newSchemaChange(db)

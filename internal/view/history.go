@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -16,54 +18,54 @@ import (
 const openEnd = math.MaxInt64
 
 // versionColumns follow the view's columns in its history table.
-var versionColumns = []Column{
+var versionColumns = []rowmap.Column{
 	{"valid_from", "timestamp"}, {"valid_to", "timestamp"}, {"_shard", "integer"}, {"_from", "integer"}, {"_to", "integer"},
 }
 
 // historyColumns returns the columns of the table's history, or nil if it has none.
-func (t *table) historyColumns() []Column {
+func (t *table) historyColumns() []rowmap.Column {
 	if !t.history {
 		return nil
 	}
-	return slices.Concat(t.plan.columns, versionColumns)
+	return slices.Concat(t.plan.Columns, versionColumns)
 }
 
 // versionWriter records a batch of changes in a table's history. A version that the batch itself ends is written complete,
 // which saves an update of every index.
 type versionWriter struct {
-	db       *writeConn
+	db       *dbfile.Conn
 	shard    int64
 	perEvent bool
-	changes  []change
+	changes  []rowmap.Change
 	// enders has, for each change, the next one that ends its versions, or nil. first has the first such change of each stream.
-	enders []*change
-	first  map[string]*change
+	enders []*rowmap.Change
+	first  map[string]*rowmap.Change
 	// The statements take the key first.
 	purge, end, add string
 }
 
 // newVersionWriter returns nil if the table has no history.
-func (t *table) newVersionWriter(db *writeConn, shard uint32, changes []change) *versionWriter {
+func (t *table) newVersionWriter(db *dbfile.Conn, shard uint32, changes []rowmap.Change) *versionWriter {
 	if !t.history {
 		return nil
 	}
-	w := &versionWriter{db: db, shard: int64(shard), perEvent: t.plan.perEvent, changes: changes}
-	w.enders = make([]*change, len(changes))
-	w.first = map[string]*change{}
+	w := &versionWriter{db: db, shard: int64(shard), perEvent: t.plan.PerEvent, changes: changes}
+	w.enders = make([]*rowmap.Change, len(changes))
+	w.first = map[string]*rowmap.Change{}
 	for i := len(changes) - 1; i >= 0; i-- {
 		c := &changes[i]
-		w.enders[i] = w.first[c.key]
-		replacesRows := len(c.rows) > 0 && !w.perEvent
-		if !c.purge && (c.clear || replacesRows) {
-			w.first[c.key] = c
+		w.enders[i] = w.first[c.Key]
+		replacesRows := len(c.Rows) > 0 && !w.perEvent
+		if !c.Purge && (c.Clear || replacesRows) {
+			w.first[c.Key] = c
 		}
 	}
-	name := t.names.history
+	name := t.names.History
 	w.purge = "delete from " + name + " where key = ?1"
 	w.end = fmt.Sprintf("update %s indexed by %s set valid_to = ?2, _to = ?3 where key = ?1 and _to = %d",
 		name, t.internal(" history key"), openEnd)
 	w.add = fmt.Sprintf("insert into %s select *, ?2, ?3, ?4, ?5, ?6 from %s indexed by %s where key = ?1",
-		name, t.names.rows, t.internal(" key"))
+		name, t.names.Rows, t.internal(" key"))
 	if w.perEvent {
 		w.add += ` and "offset" = ?5`
 	}
@@ -73,21 +75,21 @@ func (t *table) newVersionWriter(db *writeConn, shard uint32, changes []change) 
 // write records the change at an index, which has just been applied to the rows.
 func (w *versionWriter) write(i int) error {
 	c := &w.changes[i]
-	if c.purge {
-		return w.db.exec(w.purge, c.key)
+	if c.Purge {
+		return w.db.Exec(w.purge, c.Key)
 	}
-	if w.first[c.key] == c {
-		if err := w.db.exec(w.end, c.key, c.time(), c.offset); err != nil {
+	if w.first[c.Key] == c {
+		if err := w.db.Exec(w.end, c.Key, c.Time(), c.Offset); err != nil {
 			return err
 		}
 	}
-	if len(c.rows) == 0 {
+	if len(c.Rows) == 0 {
 		return nil
 	}
 	if ender := w.enders[i]; ender != nil {
-		return w.db.exec(w.add, c.key, c.time(), ender.time(), w.shard, c.offset, ender.offset)
+		return w.db.Exec(w.add, c.Key, c.Time(), ender.Time(), w.shard, c.Offset, ender.Offset)
 	}
-	return w.db.exec(w.add, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd))
+	return w.db.Exec(w.add, c.Key, c.Time(), nil, w.shard, c.Offset, int64(openEnd))
 }
 
 // addHistory adds the history table of a view to the catalog, if it has one.

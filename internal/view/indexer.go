@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -25,12 +27,12 @@ type indexer struct {
 
 // indexJob is the build of an index, with its table.
 type indexJob struct {
-	*indexBuild
+	*indexes.Build
 	t *table
 }
 
 // isActive reports whether the hidden table exists. The caller holds the file lock or the read lock.
-func (b indexJob) isActive() bool { return slices.Contains(b.t.indexBuilds(), b.indexBuild) }
+func (b indexJob) isActive() bool { return slices.Contains(b.t.indexBuilds(), b.Build) }
 
 func (x indexer) run(ctx context.Context) {
 	x.serve(ctx, "cannot build an index of a view; retrying", x.fillAll)
@@ -47,7 +49,7 @@ func (x indexer) fillAll(ctx context.Context) (failures error) {
 	})
 	for _, b := range jobs {
 		if err := x.fill(ctx, b); err != nil && !errors.Is(err, errBuildEnded) {
-			b.setFailure(fmt.Errorf("cannot build an index: %w", err))
+			b.SetFailure(fmt.Errorf("cannot build an index: %w", err))
 			failures = errors.Join(failures, err)
 		}
 	}
@@ -57,7 +59,7 @@ func (x indexer) fillAll(ctx context.Context) (failures error) {
 // fill adds the remaining rows to an index. In the order of the index, each of its pages is written about once for each
 // sort. In that of the table, one would be written for each row.
 func (x indexer) fill(ctx context.Context, b indexJob) error {
-	for b.hasRows() {
+	for b.HasRows() {
 		rowids, end, err := x.sortNext(ctx, b)
 		if errors.Is(err, sqlite.ErrInterrupted) && ctx.Err() == nil { // the sort has delayed a wipe
 			continue
@@ -68,23 +70,23 @@ func (x indexer) fill(ctx context.Context, b indexJob) error {
 		if err != nil {
 			return err
 		}
-		b.advance(end)
+		b.Advance(end)
 	}
-	b.finish()
+	b.Finish()
 	signal(x.reconcile)
 	return nil
 }
 
 func (x indexer) addRows(ctx context.Context, b indexJob, rowids []int64) error {
-	return x.repeat(ctx, func(db *writeConn) (batchStep, error) {
+	return x.repeat(ctx, func(db *dbfile.Conn) (batchStep, error) {
 		if !b.isActive() {
 			return nil, errBuildEnded
 		}
 		if err := x.o.CheckSpace(); err != nil {
 			return nil, err
 		}
-		b.setFailure(nil)
-		add, err := b.open(db, b.t.names)
+		b.SetFailure(nil)
+		add, err := b.Open(db, b.t.names)
 		return func() (bool, error) {
 			n, err := add(rowids[:min(len(rowids), x.o.Batching.StepRows)])
 			rowids = rowids[n:]
@@ -96,18 +98,18 @@ func (x indexer) addRows(ctx context.Context, b indexJob, rowids []int64) error 
 // sortNext returns the next rowids to add, in the order of the index. Like a query, it uses its own
 // connection and temporary files, and is ended if it delays an erasure.
 func (x indexer) sortNext(ctx context.Context, b indexJob) (rowids []int64, end int64, err error) {
-	conn, err := sqlite.OpenSandbox(x.file.path, sqlite.Limits{
+	conn, err := sqlite.OpenSandbox(x.file.Path, sqlite.Limits{
 		ValueBytes: math.MaxInt32, TextWork: math.MaxInt64, Memory: math.MaxInt64, MemoryReserve: math.MaxInt64,
-		CreateTemp: func() (*os.File, error) { return os.CreateTemp(x.o.Dir.path, "index-*.tmp") },
+		CreateTemp: func() (*os.File, error) { return os.CreateTemp(x.o.Dir.Path, "index-*.tmp") },
 		Spill:      func(_, _ int64) error { return x.o.CheckSpace() },
 	})
 	if err != nil {
 		return nil, 0, err
 	}
 	defer conn.Close()
-	defer x.file.readers.track(ctx, conn)()
+	defer x.file.Readers.Track(ctx, conn)()
 
-	var names tableNames
+	var names indexes.Names
 	x.o.Tables.inspect(func() { // the name must be that of the snapshot
 		names, err = b.t.names, errBuildEnded
 		if b.isActive() {
@@ -117,5 +119,5 @@ func (x indexer) sortNext(ctx context.Context, b indexJob) (rowids []int64, end 
 	if err != nil {
 		return nil, 0, err
 	}
-	return b.sortNext(conn, names, stepsPerSort*x.o.Batching.StepRows)
+	return b.SortNext(conn, names, stepsPerSort*x.o.Batching.StepRows)
 }

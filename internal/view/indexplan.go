@@ -4,19 +4,22 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // allIndexes returns the indexes that the table has under a spec.
-func (t *table) allIndexes(spec *resource.View) []tableIndex {
-	indexed := indexedTable{id: t.id, columns: t.plan.columns, historyColumns: t.historyColumns(), primaryKey: t.plan.primaryKey()}
-	return indexed.all(spec)
+func (t *table) allIndexes(spec *resource.View) []indexes.Index {
+	indexed := indexes.Table{ID: t.id, Columns: t.plan.Columns, HistoryColumns: t.historyColumns(), PrimaryKey: t.plan.PrimaryKey()}
+	return indexed.All(spec)
 }
 
 // findOutdatedIndexes sets t.outdated for a table that was loaded from the file.
-func (t *table) findOutdatedIndexes(db *writeConn) error {
+func (t *table) findOutdatedIndexes(db *dbfile.Conn) error {
 	for _, x := range t.allIndexes(&t.def.Spec) {
-		isStored, err := x.isStored(db, t.names)
+		isStored, err := x.IsStored(db, t.names)
 		if err != nil {
 			return err
 		}
@@ -37,7 +40,7 @@ func (t *table) hasIndexesOf(spec *resource.View) bool {
 // indexingFailure returns why a build of an index has failed, or nil.
 func (t *table) indexingFailure() error {
 	for _, b := range t.builds {
-		if err := b.failure(); err != nil {
+		if err := b.Failure(); err != nil {
 			return err
 		}
 	}
@@ -45,7 +48,7 @@ func (t *table) indexingFailure() error {
 }
 
 // indexBuilds returns the indexes that are being built, or nil once the table has been dropped. The file lock suffices.
-func (t *table) indexBuilds() []*indexBuild {
+func (t *table) indexBuilds() []*indexes.Build {
 	if t.dropped {
 		return nil
 	}
@@ -53,13 +56,13 @@ func (t *table) indexBuilds() []*indexBuild {
 }
 
 // hasOutdatedSearch reports whether the table has the full-text index of an earlier release.
-func (t *table) hasOutdatedSearch() bool { return slices.ContainsFunc(t.outdated, isSearch) }
+func (t *table) hasOutdatedSearch() bool { return slices.ContainsFunc(t.outdated, indexes.IsSearch) }
 
 // indexPlan is what one migration does to the indexes of a table.
 type indexPlan struct {
-	removed, added []tableIndex
+	removed, added []indexes.Index
 	// builds is the new value of table.builds.
-	builds []*indexBuild
+	builds []*indexes.Build
 }
 
 // changes reports whether the plan has any effect on a table.
@@ -69,7 +72,7 @@ func (p *indexPlan) changes(t *table) bool {
 
 // discards reports whether the plan drops an index or ends a build.
 func (p *indexPlan) discards(t *table) bool {
-	hasEnded := func(b *indexBuild) bool { return !slices.Contains(p.builds, b) }
+	hasEnded := func(b *indexes.Build) bool { return !slices.Contains(p.builds, b) }
 	return len(p.removed) > 0 || slices.ContainsFunc(t.builds, hasEnded)
 }
 
@@ -84,8 +87,8 @@ func (w *writer) planIndexes(a *assignment) error {
 		return nil
 	}
 	have, wanted := t.allIndexes(&t.def.Spec), t.allIndexes(spec)
-	lacking := without(wanted, without(have, t.outdated))
-	var builds []*indexBuild
+	lacking := indexes.Without(wanted, indexes.Without(have, t.outdated))
+	var builds []*indexes.Build
 	ready := true
 	for _, x := range lacking {
 		b, canAdd, err := w.planIndex(t, x)
@@ -98,7 +101,7 @@ func (w *writer) planIndexes(a *assignment) error {
 		ready = ready && canAdd
 	}
 	if ready {
-		a.indexPlan = indexPlan{removed: without(have, without(wanted, lacking)), added: lacking}
+		a.indexPlan = indexPlan{removed: indexes.Without(have, indexes.Without(wanted, lacking)), added: lacking}
 		return nil
 	}
 	a.builds = builds
@@ -107,22 +110,22 @@ func (w *writer) planIndexes(a *assignment) error {
 }
 
 // planIndex returns the build of an index that a table lacks, if it needs one, and whether the index can be added now.
-func (w *writer) planIndex(t *table, x tableIndex) (b *indexBuild, canAdd bool, err error) {
-	if b := findBuild(t.builds, x); b != nil {
-		return b, b.isComplete(), nil
+func (w *writer) planIndex(t *table, x indexes.Index) (b *indexes.Build, canAdd bool, err error) {
+	if b := indexes.FindBuild(t.builds, x); b != nil {
+		return b, b.IsComplete(), nil
 	}
 	if t.o.CheckSpace() != nil {
 		return nil, false, nil
 	}
 	var isLarge bool
-	err = w.file.withConn(func(db *writeConn) (err error) {
-		isLarge, err = db.raw().HasPages(sqlite.Unquote(x.source(t.names)), w.largePages)
+	err = w.file.WithConn(func(db *dbfile.Conn) (err error) {
+		isLarge, err = db.Raw().HasPages(sqlite.Unquote(x.Source(t.names)), w.largePages)
 		return err
 	})
 	if err != nil || !isLarge {
 		return nil, true, err
 	}
-	return &indexBuild{index: x, hidden: w.lastID.Add(1)}, false, nil
+	return &indexes.Build{Index: x, Hidden: w.lastID.Add(1)}, false, nil
 }
 
 // searchTables returns the quoted names of the table's full-text index and of one that is being built. The caller holds
@@ -132,11 +135,11 @@ func (t *table) searchTables() (names []string) {
 		return nil
 	}
 	if len(t.def.Spec.Search) > 0 {
-		names = append(names, t.names.search)
+		names = append(names, t.names.Search)
 	}
 	for _, b := range t.builds {
-		if isSearch(b.index) {
-			names = append(names, internalName(b.hidden, resource.SearchSuffix))
+		if indexes.IsSearch(b.Index) {
+			names = append(names, indexes.InternalName(b.Hidden, resource.SearchSuffix))
 		}
 	}
 	return names
@@ -147,7 +150,7 @@ func (t *table) indexedColumns() (all [][]string) {
 	for _, entries := range t.def.Spec.Indexes {
 		names := make([]string, len(entries))
 		for i, entry := range entries {
-			names[i], _ = indexedColumn(t.plan.columns, entry)
+			names[i], _ = rowmap.IndexedColumn(t.plan.Columns, entry)
 		}
 		all = append(all, names)
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -16,20 +18,20 @@ import (
 const itemIndexColumn = 3
 
 // replaceItems applies a change that replaces a stream's list to the rows and their history.
-func (t *table) replaceItems(db *writeConn, versions *versionWriter, c *change) error {
+func (t *table) replaceItems(db *dbfile.Conn, versions *versionWriter, c *rowmap.Change) error {
 	changed, removed, err := t.compareItems(db, c)
 	if err != nil || len(changed)+len(removed) == 0 {
 		return err
 	}
 	for _, index := range removed {
-		if err := db.exec("delete from "+t.names.rows+" where key = ? and item_index = ?", c.key, index); err != nil {
+		if err := db.Exec("delete from "+t.names.Rows+" where key = ? and item_index = ?", c.Key, index); err != nil {
 			return err
 		}
 	}
 	indexes := slices.Sorted(maps.Keys(changed))
 	for _, index := range indexes {
 		t.observeValues(changed[index])
-		if err := db.exec(t.upsert(""), changed[index]...); err != nil {
+		if err := db.Exec(t.upsert(""), changed[index]...); err != nil {
 			return err
 		}
 	}
@@ -38,29 +40,29 @@ func (t *table) replaceItems(db *writeConn, versions *versionWriter, c *change) 
 
 // compareItems returns those rows of a change that are new or differ from the stored ones, by item_index. removed lists
 // the stored items that the change lacks.
-func (t *table) compareItems(db *writeConn, c *change) (changed map[int64][]any, removed []int64, err error) {
-	changed = make(map[int64][]any, len(c.rows))
-	for _, row := range c.rows {
+func (t *table) compareItems(db *dbfile.Conn, c *rowmap.Change) (changed map[int64][]any, removed []int64, err error) {
+	changed = make(map[int64][]any, len(c.Rows))
+	for _, row := range c.Rows {
 		changed[row[itemIndexColumn].(int64)] = row
 	}
-	err = db.query("select * from "+t.names.rows+" where key = ?", func(stored *sqlite.Stmt) error {
+	err = db.Query("select * from "+t.names.Rows+" where key = ?", func(stored *sqlite.Stmt) error {
 		index := stored.Column(itemIndexColumn).Int()
 		if row := changed[index]; row == nil {
 			removed = append(removed, index)
-		} else if t.plan.isSameItem(row, stored) {
+		} else if t.plan.IsSameItem(row, stored) {
 			delete(changed, index)
 		}
 		return nil
-	}, c.key)
+	}, c.Key)
 	return changed, removed, err
 }
 
 // writeItems ends the open versions of some items, and adds a version for each of them that still has a row.
-func (w *versionWriter) writeItems(c *change, indexes []int64) error {
+func (w *versionWriter) writeItems(c *rowmap.Change, indexes []int64) error {
 	const listed = " and item_index in (select value from json_each(?))"
 	list, _ := json.Marshal(indexes) // cannot fail
-	if err := w.db.exec(w.end+listed, c.key, c.time(), c.offset, string(list)); err != nil {
+	if err := w.db.Exec(w.end+listed, c.Key, c.Time(), c.Offset, string(list)); err != nil {
 		return err
 	}
-	return w.db.exec(w.add+listed, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd), string(list))
+	return w.db.Exec(w.add+listed, c.Key, c.Time(), nil, w.shard, c.Offset, int64(openEnd), string(list))
 }

@@ -74,7 +74,7 @@ func (ws *keyWatches) record(u *update) {
 	}
 	t.watched.keyed++
 	for i := range u.only {
-		if w := ws.byKey[u.only[i].key]; w != nil {
+		if w := ws.byKey[u.only[i].Key]; w != nil {
 			w.writes[t.def.Name]++
 			wakeAll(&w.written)
 		}
@@ -83,7 +83,7 @@ func (ws *keyWatches) record(u *update) {
 
 // valueKinds changes when a column without a type receives a new kind of value, which affects comparisons in all rows.
 func (t *table) valueKinds() [4]int {
-	withInt64, withText := t.plan.int64Columns()
+	withInt64, withText := t.plan.Int64Columns()
 	notations := 0
 	for _, held := range t.textNotations() {
 		notations += int(held) // the sum grows with each new one

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
 // as patches, and did not update a view with the name that upserts use. The caller holds tableSet.mu.
 func (t *table) hasLegacyRows() bool {
-	return !t.progress.Corrected && (t.plan.ofCapturedTable || t.def.Name == "excluded")
+	return !t.progress.Corrected && (t.plan.OfCapturedTable || t.def.Name == "excluded")
 }
 
 // lacksInt64Text reports whether a table must be built again, because it may have rows for which the 64-bit integers of
@@ -22,7 +23,7 @@ func (t *table) lacksInt64Text() bool {
 	if p.Int64Text && !p.Unmarked {
 		return false
 	}
-	if !t.plan.mayUseInt64Text && p.Errors == 0 && !t.mayHaveInt64Columns() {
+	if !t.plan.MayUseInt64Text && p.Errors == 0 && !t.mayHaveInt64Columns() {
 		return false
 	}
 	d := t.def.deployment(t.o.States)
@@ -32,7 +33,7 @@ func (t *table) lacksInt64Text() bool {
 // mayHaveInt64Columns reports whether a column without a type has held a number that may come from a state.
 func (t *table) mayHaveInt64Columns() bool {
 	for i := range t.onlyText {
-		if t.plan.mayStoreInt64(i) && !t.onlyText[i].Load() {
+		if t.plan.MayStoreInt64(i) && !t.onlyText[i].Load() {
 			return true
 		}
 	}
@@ -44,12 +45,12 @@ const refusedZoneName = `*[0-9Z][[]*does not fit the type timestamp*`
 
 // loadZoneNames sets progress.ZoneNames for a table of an earlier release, unless that may have refused a time with a
 // zone name. Such a table is built again, so that it agrees with the tables that other nodes build.
-func (t *table) loadZoneNames(db *writeConn) error {
+func (t *table) loadZoneNames(db *dbfile.Conn) error {
 	p := &t.progress
 	if p.ZoneNames {
 		return nil
 	}
-	parsesTimes := t.plan.parsesTimes()
+	parsesTimes := t.plan.ParsesTimes()
 	if parsesTimes && (p.Errors > 0 || p.Unmatched > 0) {
 		return nil
 	}
@@ -57,11 +58,11 @@ func (t *table) loadZoneNames(db *writeConn) error {
 	if parsesTimes {
 		pattern = "*" // the progress does not count the errors of past versions
 	}
-	rows := t.names.rows
+	rows := t.names.Rows
 	if t.history {
-		rows = t.names.history
+		rows = t.names.History
 	}
-	refused, err := db.integer(
+	refused, err := db.Integer(
 		"select exists (select 1 from "+rows+" where _error is not null and _error glob ?)", pattern)
 	p.ZoneNames = refused == 0
 	return err
@@ -82,22 +83,22 @@ func (t *table) inferVersions() {
 	}
 	p.Inferred = true
 	oldest := *p.OldestState
-	p.addVersion(max(t.def.StateVersion, oldest))
-	p.addVersion(oldest)
+	p.AddVersion(max(t.def.StateVersion, oldest))
+	p.AddVersion(oldest)
 }
 
 // findTextColumns scans a table that an earlier release has written, and saves the result.
-func (t *table) findTextColumns(db *writeConn) ([]int, error) {
+func (t *table) findTextColumns(db *dbfile.Conn) ([]int, error) {
 	untyped := t.textColumns()
 	if len(untyped) == 0 {
 		return nil, nil
 	}
 	var tests []string
 	for _, i := range untyped {
-		tests = append(tests, "max(typeof("+sqlite.Quote(t.plan.columns[i].Name)+") not in ('text', 'null'))")
+		tests = append(tests, "max(typeof("+sqlite.Quote(t.plan.Columns[i].Name)+") not in ('text', 'null'))")
 	}
 	columns := []int{}
-	err := db.raw().Query("select "+strings.Join(tests, ", ")+" from "+t.names.rows, func(row *sqlite.Stmt) error {
+	err := db.Raw().Query("select "+strings.Join(tests, ", ")+" from "+t.names.Rows, func(row *sqlite.Stmt) error {
 		for at, i := range untyped {
 			if row.Column(at).Int() == 0 {
 				columns = append(columns, i)
@@ -115,7 +116,7 @@ func (t *table) findTextColumns(db *writeConn) ([]int, error) {
 func (w *writer) measureLegacyTables(ctx context.Context) (err error) {
 	for _, t := range w.set.filter(func(t *table) bool { return t.progress.Base == nil }) {
 		measure := func(conn *sqlite.Conn) error { return w.measure(conn, t) }
-		err = errors.Join(err, w.file.read(ctx, measure))
+		err = errors.Join(err, w.file.Read(ctx, measure))
 		w.set.publish(func() {}) // the status may be waiting
 	}
 	return err
@@ -123,7 +124,7 @@ func (w *writer) measureLegacyTables(ctx context.Context) (err error) {
 
 // scanLegacyDates observes the rows and versions that an earlier release has written. Queries and writes continue.
 func (w *writer) scanLegacyDates(ctx context.Context) (err error) {
-	for _, t := range w.set.filter(func(t *table) bool { return t.plan.needsDateScan() }) {
+	for _, t := range w.set.filter(func(t *table) bool { return t.plan.NeedsDateScan() }) {
 		err = errors.Join(err, w.saveDates(ctx, t))
 	}
 	return err
@@ -132,19 +133,19 @@ func (w *writer) scanLegacyDates(ctx context.Context) (err error) {
 // saveDates scans all rows and versions of a table, and saves the kinds of their dates.
 func (w *writer) saveDates(ctx context.Context, t *table) error {
 	var s scan
-	w.file.inspect(func() { s = t.beginScan() })
-	columns, observe := t.plan.dateScan()
+	w.file.Inspect(func() { s = t.beginScan() })
+	columns, observe := t.plan.DateScan()
 	from := "select " + sqlite.QuoteList(columns) + " from "
-	query := from + s.names.rows
+	query := from + s.names.Rows
 	if t.history {
-		query += " union all " + from + s.names.history
+		query += " union all " + from + s.names.History
 	}
-	err := w.file.read(ctx, func(conn *sqlite.Conn) error { return conn.Query(query, observe) })
-	return w.endScan(s, err, func(db *writeConn) error {
+	err := w.file.Read(ctx, func(conn *sqlite.Conn) error { return conn.Query(query, observe) })
+	return w.endScan(s, err, func(db *dbfile.Conn) error {
 		w.set.publish(func() {
-			t.plan.endDateScan()
+			t.plan.EndDateScan()
 			t.changes++ // live queries lose their warnings
 		})
-		return t.setProgress(db, "dates", t.plan.heldDates())
+		return t.setProgress(db, "dates", t.plan.HeldDates())
 	})
 }

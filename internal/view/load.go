@@ -4,13 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // load returns the tables that an earlier run has left in the file, for Install.
 func (w *writer) load() (all []*table, err error) {
-	err = w.file.withConn(func(db *writeConn) error {
-		statisticsTables, err := db.integer("select count(*) from sqlite_schema where name = 'sqlite_stat1'")
+	err = w.file.WithConn(func(db *dbfile.Conn) error {
+		statisticsTables, err := db.Integer("select count(*) from sqlite_schema where name = 'sqlite_stat1'")
 		if err != nil {
 			return err
 		}
@@ -26,8 +27,8 @@ func (w *writer) load() (all []*table, err error) {
 	return all, err
 }
 
-func (w *writer) loadTables(db *writeConn) (all []*table, err error) {
-	err = db.raw().Query(`select id, definition, progress from "@tables" order by id`, func(row *sqlite.Stmt) error {
+func (w *writer) loadTables(db *dbfile.Conn) (all []*table, err error) {
+	err = db.Raw().Query(`select id, definition, progress from "@tables" order by id`, func(row *sqlite.Stmt) error {
 		var d definition
 		if err := json.Unmarshal(row.Column(1).Bytes(), &d); err != nil {
 			return err
@@ -50,9 +51,9 @@ func (w *writer) loadTables(db *writeConn) (all []*table, err error) {
 		t.progress.Cleared = nil
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
-		t.plan.restoreInt64Columns(t.progress.Int64Columns, t.progress.StateTextColumns)
+		t.plan.RestoreInt64Columns(t.progress.Int64Columns, t.progress.StateTextColumns)
 		t.loadCounts()
-		t.plan.restoreDates(t.progress.Dates)
+		t.plan.RestoreDates(t.progress.Dates)
 		return err
 	})
 	if err != nil {

@@ -3,6 +3,9 @@ package view
 import (
 	"errors"
 	"fmt"
+
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // One stream can have any number of rows or versions. Before a transaction that would delete or end too many, the runner
@@ -17,24 +20,24 @@ var errLongStream = errors.New("a deleted stream has too many rows for one trans
 
 // rowSet selects the stored rows or versions of one stream that a change deletes or ends.
 type rowSet struct {
-	*change
+	*rowmap.Change
 	ofHistory bool // as opposed to the rows
 }
 
 // rowSets returns the sets of unlimited size that changes delete or end.
-func rowSets(t *table, changes []change) (sets []rowSet) {
+func rowSets(t *table, changes []rowmap.Change) (sets []rowSet) {
 	seen := map[string]bool{}
 	for i := range changes {
 		c := &changes[i]
-		if clearsAll := c.purge || (c.clear && t.plan.perEvent); !clearsAll || seen[c.key] {
+		if clearsAll := c.Purge || (c.Clear && t.plan.PerEvent); !clearsAll || seen[c.Key] {
 			continue
 		}
-		seen[c.key] = true
-		if t.plan.perEvent || t.plan.isSplit() {
-			sets = append(sets, rowSet{change: c})
+		seen[c.Key] = true
+		if t.plan.PerEvent || t.plan.IsSplit() {
+			sets = append(sets, rowSet{Change: c})
 		}
 		if t.history {
-			sets = append(sets, rowSet{change: c, ofHistory: true})
+			sets = append(sets, rowSet{Change: c, ofHistory: true})
 		}
 	}
 	return sets
@@ -42,9 +45,9 @@ func rowSets(t *table, changes []change) (sets []rowSet) {
 
 // rowids returns the quoted name of the set's table, and a query for its rowids that takes the key and a limit.
 func (s rowSet) rowids(t *table) (name, query string) {
-	name, index, condition := t.names.rows, t.internal(" key"), "key = ?1"
+	name, index, condition := t.names.Rows, t.internal(" key"), "key = ?1"
 	if s.ofHistory {
-		name, index = t.names.history, t.internal(" history key")
+		name, index = t.names.History, t.internal(" history key")
 	}
 	if s.endsVersions() {
 		condition += fmt.Sprint(" and _to = ", int64(openEnd))
@@ -52,23 +55,23 @@ func (s rowSet) rowids(t *table) (name, query string) {
 	return name, "select rowid from " + name + " indexed by " + index + " where " + condition + " limit ?2"
 }
 
-func (s rowSet) endsVersions() bool { return s.ofHistory && !s.purge }
+func (s rowSet) endsVersions() bool { return s.ofHistory && !s.Purge }
 
 // shrink deletes or ends up to limit rows of the set, and returns their number.
-func (s rowSet) shrink(db *writeConn, t *table, limit int64) (n int64, err error) {
+func (s rowSet) shrink(db *dbfile.Conn, t *table, limit int64) (n int64, err error) {
 	name, rowids := s.rowids(t)
 	where := " where rowid in (" + rowids + ")"
 	if s.endsVersions() {
-		err = db.exec("update "+name+" set valid_to = ?3, _to = ?4"+where, s.key, limit, s.time(), s.offset)
+		err = db.Exec("update "+name+" set valid_to = ?3, _to = ?4"+where, s.Key, limit, s.Time(), s.Offset)
 	} else {
-		err = db.exec("delete from "+name+where, s.key, limit)
+		err = db.Exec("delete from "+name+where, s.Key, limit)
 	}
-	return db.raw().Changes(), err
+	return db.Raw().Changes(), err
 }
 
 // shrinkLongStreams deletes or ends the stored rows that changes would, if they are too many for one transaction. It
 // returns the streams that it has marked as dirty, which the commit of the changes may mark as clean.
-func (r *runner) shrinkLongStreams(t *table, changes []change) (dirty []string, err error) {
+func (r *runner) shrinkLongStreams(t *table, changes []rowmap.Change) (dirty []string, err error) {
 	sets := rowSets(t, changes)
 	limit := int64(stepsPerDeletion * r.o.Batching.StepRows)
 	tooMany, err := r.exceedsRows(t, sets, limit)
@@ -79,16 +82,16 @@ func (r *runner) shrinkLongStreams(t *table, changes []change) (dirty []string, 
 		return nil, errLongStream
 	}
 	for _, s := range sets {
-		dirty = append(dirty, s.key)
+		dirty = append(dirty, s.Key)
 	}
 	for len(sets) > 0 {
 		pending := sets
 		sets = nil // the writer skips a table that has been dropped
-		write := func(db *writeConn) (err error) {
+		write := func(db *dbfile.Conn) (err error) {
 			sets, err = shrinkSets(db, t, r.shard, pending, limit)
 			return err
 		}
-		if err := r.commit(&update{t: t, write: write, advance: setDirty, removes: pending[0].purge}); err != nil {
+		if err := r.commit(&update{t: t, write: write, advance: setDirty, removes: pending[0].Purge}); err != nil {
 			return nil, err
 		}
 		t.lanes[r.shard].stall.Advance()
@@ -97,9 +100,9 @@ func (r *runner) shrinkLongStreams(t *table, changes []change) (dirty []string, 
 }
 
 // shrinkSets deletes or ends up to limit rows, and returns the sets that may have more.
-func shrinkSets(db *writeConn, t *table, shard uint32, sets []rowSet, limit int64) ([]rowSet, error) {
+func shrinkSets(db *dbfile.Conn, t *table, shard uint32, sets []rowSet, limit int64) ([]rowSet, error) {
 	for i, s := range sets {
-		if err := markDirty(db, t, shard, s.key); err != nil {
+		if err := markDirty(db, t, shard, s.Key); err != nil {
 			return nil, err
 		}
 		n, err := s.shrink(db, t, limit)
@@ -116,10 +119,10 @@ func (r *runner) exceedsRows(t *table, sets []rowSet, limit int64) (bool, error)
 	if len(sets) == 0 {
 		return false, nil
 	}
-	err := r.writer.read(t, func(db *writeConn) error {
+	err := r.writer.read(t, func(db *dbfile.Conn) error {
 		for i := 0; i < len(sets) && limit >= 0; i++ {
 			_, rowids := sets[i].rowids(t)
-			n, err := db.integer("select count(*) from ("+rowids+")", sets[i].key, limit+1)
+			n, err := db.Integer("select count(*) from ("+rowids+")", sets[i].Key, limit+1)
 			if err != nil {
 				return err
 			}

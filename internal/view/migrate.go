@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
 )
 
 // assignment is the definition that a table is to have.
@@ -40,7 +42,7 @@ func (w *writer) migrate(assignments []assignment, startRunners func()) error {
 	if len(changed)+len(dropped) == 0 {
 		return nil
 	}
-	return w.file.withConn(func(db *writeConn) error {
+	return w.file.WithConn(func(db *dbfile.Conn) error {
 		c := w.newSchemaChange(db)
 		return w.set.transact(db, func() error { return c.migrate(dropped, changed) }, func() {
 			w.applyMigration(dropped, changed)
@@ -60,7 +62,7 @@ func (w *writer) applyMigration(dropped []*table, changed []assignment) {
 		}
 		a.t.define(a.def)
 		a.t.builds = a.builds
-		a.t.outdated = without(a.t.outdated, a.removed)
+		a.t.outdated = indexes.Without(a.t.outdated, a.removed)
 		a.t.changes++
 	}
 	for _, t := range dropped {

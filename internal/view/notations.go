@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -10,7 +11,7 @@ import (
 // that is compared with text. Like HasOnlyText, it changes before a value is committed. That alone would not do: it is
 // also true for an empty view, where total > 100 is no mistake.
 func (t *Table) Notations(column int) sqlite.Notations {
-	if !t.t.plan.isUntyped(column) {
+	if !t.t.plan.IsUntyped(column) {
 		return 0
 	}
 	held := sqlite.Notations(t.t.heldText[column].Load())
@@ -22,7 +23,7 @@ func (t *Table) Notations(column int) sqlite.Notations {
 
 // observeText records the notation of a column's text.
 func (t *table) observeText(column int, text string) {
-	if t.plan.isUntyped(column) {
+	if t.plan.IsUntyped(column) {
 		t.heldText[column].Or(uint32(sqlite.NotationOf(text)))
 	}
 }
@@ -40,19 +41,19 @@ func (t *table) textNotations() []sqlite.Notations {
 const maxSampledRows = 10_000
 
 // loadTextNotations restores what textNotations has returned. It samples a table that an earlier release has written.
-func (t *table) loadTextNotations(db *writeConn) error {
+func (t *table) loadTextNotations(db *dbfile.Conn) error {
 	if stored := t.progress.TextNotations; len(stored) == len(t.heldText) {
 		for i, held := range stored {
 			t.heldText[i].Store(uint32(held))
 		}
 		return nil
 	}
-	for i, c := range t.plan.columns {
-		if !t.plan.isUntyped(i) {
+	for i, c := range t.plan.Columns {
+		if !t.plan.IsUntyped(i) {
 			continue
 		}
-		sql := fmt.Sprintf("select %s from %s limit %d", sqlite.Quote(c.Name), t.names.rows, maxSampledRows)
-		err := db.raw().Query(sql, func(row *sqlite.Stmt) error {
+		sql := fmt.Sprintf("select %s from %s limit %d", sqlite.Quote(c.Name), t.names.Rows, maxSampledRows)
+		err := db.Raw().Query(sql, func(row *sqlite.Stmt) error {
 			if v := row.Column(0); v.Kind() == sqlite.Text {
 				t.observeText(i, v.Text())
 			}

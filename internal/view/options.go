@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
@@ -40,7 +41,7 @@ type maintainOptions struct {
 	Batching   Batching
 
 	// Dir, Tables and Waiters are shared with the queries.
-	Dir     *directory
+	Dir     *dbfile.Dir
 	Tables  *tableSet
 	Waiters *waiters
 

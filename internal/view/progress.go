@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
@@ -43,7 +45,7 @@ type progress struct {
 	// of clearSearch began, or nil if that is unknown.
 	Removals int64  `json:"removals,omitempty"`
 	Cleared  *int64 `json:"cleared,omitempty"`
-	observations
+	rowmap.Observations
 }
 
 func (p progress) clone() progress {
@@ -75,11 +77,11 @@ type cursor struct {
 func (p *progress) isSearchCleared() bool { return p.Cleared != nil && *p.Cleared == p.Removals }
 
 // setProgress changes one field of the table's stored progress.
-func (t *table) setProgress(db *writeConn, field string, value any) error {
+func (t *table) setProgress(db *dbfile.Conn, field string, value any) error {
 	encoded, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
 	const sql = `update "@tables" set progress = json_set(progress, ?, json(?)) where id = ?`
-	return db.exec(sql, "$."+field, string(encoded), t.id)
+	return db.Exec(sql, "$."+field, string(encoded), t.id)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 )
 
 // reconcileInterval is how often the inputs without notifications are checked: topics and the file.
@@ -70,7 +71,7 @@ func (r *reconciler) run(ctx context.Context) {
 			err = errs.Guard(func() error { return r.reconcile(ctx, views) })
 		}
 		if err != nil && refreshed && ctx.Err() == nil {
-			r.o.Logger.Error("cannot update the views; retrying", "dir", r.o.Dir.path, "error", err)
+			r.o.Logger.Error("cannot update the views; retrying", "dir", r.o.Dir.Path, "error", err)
 		}
 		if last := &r.tables.outcome; err != nil || last.failure != nil || requested != last.request {
 			r.tables.publish(func() { last.failure, last.request = err, requested })
@@ -96,17 +97,17 @@ func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) e
 	if f := r.tables.file(); f != nil && len(views) == 0 {
 		r.closeFile(errReplaced)
 	} else if f != nil {
-		if cause := f.check(); cause != nil {
-			r.o.Dir.reportUnusable(f.path, cause)
+		if cause := f.Check(); cause != nil {
+			r.o.Dir.ReportUnusable(f.Path, cause)
 			r.closeFile(errReplaced)
 		}
 	}
-	strays := r.o.Dir.removeStrays(r.tables.file())
+	strays := r.o.Dir.RemoveStrays(r.tables.file())
 	if len(views) == 0 {
 		return strays
 	}
 	if r.writer == nil {
-		f, err := r.o.Dir.create(ctx)
+		f, err := r.o.Dir.Create(ctx)
 		if err != nil {
 			return err
 		}
@@ -132,7 +133,7 @@ func (r *reconciler) resume(ctx context.Context) {
 	r.tables.updateStartedViews()
 	var w *writer
 	var all []*table
-	f := r.o.Dir.openExisting(ctx, func(f *file) (err error) {
+	f := r.o.Dir.OpenExisting(ctx, func(f *dbfile.File) (err error) {
 		w = r.tables.newWriter(f, r.o.Batching.LargePages)
 		all, err = w.load()
 		return err
@@ -140,7 +141,7 @@ func (r *reconciler) resume(ctx context.Context) {
 	if f != nil {
 		r.install(w, all)
 	}
-	err := r.o.Dir.removeStrays(f)
+	err := r.o.Dir.RemoveStrays(f)
 	r.tables.update(func() { r.tables.outcome.failure = err })
 }
 
@@ -158,12 +159,12 @@ func (r *reconciler) install(w *writer, all []*table) {
 	newBatcher := func(wake chan struct{}) *batcher {
 		return &batcher{o: r.o, file: f, erasureWaits: erasureWaits, wake: wake}
 	}
-	f.spawn(func(ctx context.Context) { f.adoptPages(ctx, r.o.Logger) })
-	f.spawn((&wiper{o: r.o, writer: w, file: f, erasureWaits: erasureWaits}).run)
-	f.spawn(func(ctx context.Context) { runAnalyzer(ctx, w, r.o.Logger) })
-	f.spawn(indexer{batcher: newBatcher(r.wakeIndexer), reconcile: r.wake}.run)
-	f.spawn(dropper{batcher: newBatcher(r.wakeDropper), writer: w}.run)
-	f.spawn(r.o.Probe)
+	f.Go(func(ctx context.Context) { f.AdoptPages(ctx, r.o.Logger) })
+	f.Go((&wiper{o: r.o, writer: w, file: f, erasureWaits: erasureWaits}).run)
+	f.Go(func(ctx context.Context) { runAnalyzer(ctx, w, r.o.Logger) })
+	f.Go(indexer{batcher: newBatcher(r.wakeIndexer), reconcile: r.wake}.run)
+	f.Go(dropper{batcher: newBatcher(r.wakeDropper), writer: w}.run)
+	f.Go(r.o.Probe)
 }
 
 // startWork starts the work that a migration has left to other goroutines. The caller holds the write lock.
@@ -178,9 +179,9 @@ func (r *reconciler) closeFile(cause error) {
 	if r.writer == nil {
 		return
 	}
-	r.o.Dir.markUnclean() // first, so that a receipt never misses the file
+	r.o.Dir.MarkUnclean() // first, so that a receipt never misses the file
 	r.tables.uninstall()
-	r.o.Dir.readers.interrupt(cause)
-	r.writer.file.close()
+	r.o.Dir.Readers.Interrupt(cause)
+	r.writer.file.Close()
 	r.writer, r.scheduler = nil, nil
 }

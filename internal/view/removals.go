@@ -12,7 +12,9 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -39,17 +41,17 @@ type chunk struct {
 	last uint64
 }
 
-func (k *chunk) add(c *change) {
-	head := (c.offset - k.last) << 1
-	if c.tombstone {
+func (k *chunk) add(c *rowmap.Change) {
+	head := (c.Offset - k.last) << 1
+	if c.Tombstone {
 		head |= 1
 	}
-	k.data = append(binary.AppendUvarint(binary.AppendUvarint(k.data, head), uint64(len(c.key))), c.key...)
-	k.last = c.offset
+	k.data = append(binary.AppendUvarint(binary.AppendUvarint(k.data, head), uint64(len(c.Key))), c.Key...)
+	k.last = c.Offset
 }
 
 // decodeChunk appends the sources of a chunk.
-func decodeChunk(sources []change, data []byte) ([]change, error) {
+func decodeChunk(sources []rowmap.Change, data []byte) ([]rowmap.Change, error) {
 	for offset := uint64(0); len(data) > 0; {
 		head, n := binary.Uvarint(data)
 		size, m := binary.Uvarint(data[max(n, 0):])
@@ -57,19 +59,19 @@ func decodeChunk(sources []change, data []byte) ([]change, error) {
 			return nil, fmt.Errorf("%w: a list of events is malformed", sqlite.ErrCorrupt)
 		}
 		offset, data = offset+head>>1, data[n+m:]
-		sources = append(sources, change{key: string(data[:size]), offset: offset, tombstone: head&1 != 0})
+		sources = append(sources, rowmap.Change{Key: string(data[:size]), Offset: offset, Tombstone: head&1 != 0})
 		data = data[size:]
 	}
 	return sources, nil
 }
 
 // addSources records the events of changes.
-func addSources(db *writeConn, t *table, shard uint32, changes []change) error {
+func addSources(db *dbfile.Conn, t *table, shard uint32, changes []rowmap.Change) error {
 	insert := "insert into " + t.internal(" sources") + " values (?, ?)"
 	var k chunk
 	for i := range changes {
 		if k.add(&changes[i]); len(k.data) >= chunkBytes || i == len(changes)-1 {
-			if err := db.exec(insert, chunkID(shard, k.last), k.data); err != nil {
+			if err := db.Exec(insert, chunkID(shard, k.last), k.data); err != nil {
 				return err
 			}
 			k = chunk{data: k.data[:0]}
@@ -136,7 +138,7 @@ func (r *runner) requiredRemoval(ctx context.Context, m member, newest uint64) u
 	}
 	removal, reached, err := r.o.Feed.Removals(ctx, r.shard, newest-1)
 	isUnknown := err != nil || reached < newest
-	hidesUnread := func(t event.TopicRemoval) bool { return t.Topic == m.plan.topic && t.Offset > m.Offset }
+	hidesUnread := func(t event.TopicRemoval) bool { return t.Topic == m.plan.Topic && t.Offset > m.Offset }
 	if isUnknown || slices.ContainsFunc(removal.Topics, hidesUnread) {
 		return newest
 	}
@@ -158,7 +160,7 @@ func (end offsetsBefore) After(offset uint64) (uint64, bool) { return offset + 1
 // removeSources removes the sources that are in a set. It skips the chunks between them.
 func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets offsetSet) error {
 	m := check.m
-	var sources []change
+	var sources []rowmap.Change
 	for examined := uint64(0); ; {
 		first, found := offsets.After(examined)
 		if !found || first > m.Offset {
@@ -168,19 +170,19 @@ func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets 
 		if err != nil || len(chunks) == 0 {
 			return err
 		}
-		var removed []change
+		var removed []rowmap.Change
 		rest := map[uint64][]byte{}
 		for _, stored := range chunks {
 			sources, err = decodeChunk(sources[:0], stored.data)
 			if err != nil {
-				r.writer.file.noteError(err)
+				r.writer.file.NoteError(err)
 				return err
 			}
 			examined = stored.last
 			var kept chunk
 			before := len(removed)
 			for i := range sources {
-				if c := &sources[i]; offsets.Has(c.offset) {
+				if c := &sources[i]; offsets.Has(c.Offset) {
 					removed = append(removed, *c)
 				} else {
 					kept.add(c)
@@ -193,8 +195,8 @@ func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets 
 		if len(removed) == 0 {
 			continue
 		}
-		removed = slices.DeleteFunc(removed, func(c change) bool { return check.isSuperseded(ctx, &c) })
-		u := &update{t: m.table, removes: true, write: func(db *writeConn) error { return invalidate(db, m.table, r.shard, rest, removed) }}
+		removed = slices.DeleteFunc(removed, func(c rowmap.Change) bool { return check.isSuperseded(ctx, &c) })
+		u := &update{t: m.table, removes: true, write: func(db *dbfile.Conn) error { return invalidate(db, m.table, r.shard, rest, removed) }}
 		if len(removed) > 0 {
 			u.advance = setDirty
 		}
@@ -218,24 +220,24 @@ func (r *runner) readChunks(t *table, first uint64) (chunks []chunk, err error) 
 
 // invalidate replaces chunks with what is left of them, and marks the streams of the removed sources as dirty. If the table
 // has one row per event, deleting that row suffices, unless the event had deleted others.
-func invalidate(db *writeConn, t *table, shard uint32, rest map[uint64][]byte, removed []change) (err error) {
+func invalidate(db *dbfile.Conn, t *table, shard uint32, rest map[uint64][]byte, removed []rowmap.Change) (err error) {
 	sources := t.internal(" sources")
 	for id, data := range rest {
 		if len(data) == 0 {
-			err = db.exec("delete from "+sources+" where id = ?", id)
+			err = db.Exec("delete from "+sources+" where id = ?", id)
 		} else {
-			err = db.exec("update "+sources+" set events = ? where id = ?", data, id)
+			err = db.Exec("update "+sources+" set events = ? where id = ?", data, id)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	deleteRow := "delete from " + t.names.rows + ` where key = ? and "offset" = ?`
+	deleteRow := "delete from " + t.names.Rows + ` where key = ? and "offset" = ?`
 	for _, c := range removed {
-		if t.plan.perEvent && !c.tombstone && !t.history { // a history has no index for single events
-			err = db.exec(deleteRow, c.key, c.offset)
+		if t.plan.PerEvent && !c.Tombstone && !t.history { // a history has no index for single events
+			err = db.Exec(deleteRow, c.Key, c.Offset)
 		} else {
-			err = markDirty(db, t, shard, c.key)
+			err = markDirty(db, t, shard, c.Key)
 		}
 		if err != nil {
 			return err
@@ -244,13 +246,13 @@ func invalidate(db *writeConn, t *table, shard uint32, rest map[uint64][]byte, r
 	return nil
 }
 
-func markDirty(db *writeConn, t *table, shard uint32, key string) error {
-	return db.exec("insert or ignore into "+t.internal(" dirty")+" values (?, ?)", int64(shard), key)
+func markDirty(db *dbfile.Conn, t *table, shard uint32, key string) error {
+	return db.Exec("insert or ignore into "+t.internal(" dirty")+" values (?, ?)", int64(shard), key)
 }
 
-func markClean(db *writeConn, t *table, shard uint32, keys []string) error {
+func markClean(db *dbfile.Conn, t *table, shard uint32, keys []string) error {
 	for _, key := range keys {
-		if err := db.exec("delete from "+t.internal(" dirty")+" where shard = ? and key = ?", int64(shard), key); err != nil {
+		if err := db.Exec("delete from "+t.internal(" dirty")+" where shard = ? and key = ?", int64(shard), key); err != nil {
 			return err
 		}
 	}
@@ -300,7 +302,7 @@ func (r *runner) purgeDirtyStreams(t *table) error {
 		if _, err := r.shrinkLongStreams(t, changes); err != nil {
 			return err
 		}
-		write := func(db *writeConn) error { return t.writeChanges(db, r.shard, changes, nil) }
+		write := func(db *dbfile.Conn) error { return t.writeChanges(db, r.shard, changes, nil) }
 		if err := r.commit(&update{t: t, write: write, removes: true}); err != nil {
 			return err
 		}
@@ -309,9 +311,9 @@ func (r *runner) purgeDirtyStreams(t *table) error {
 }
 
 // purgesOf returns the changes that delete the rows and versions of streams.
-func purgesOf(keys []string) (changes []change) {
+func purgesOf(keys []string) (changes []rowmap.Change) {
 	for _, key := range keys {
-		changes = append(changes, change{key: key, clear: true, purge: true})
+		changes = append(changes, rowmap.Change{Key: key, Clear: true, Purge: true})
 	}
 	return changes
 }
@@ -319,12 +321,12 @@ func purgesOf(keys []string) (changes []change) {
 // recomputeStreams replaces the rows of dirty streams. A long stream takes several transactions.
 func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) error {
 	changes := purgesOf(keys)
-	onlyNewest := m.plan.withState && !m.history
+	onlyNewest := m.plan.WithState && !m.history
 	// A state replaces its own rows, so the compaction that frees a full disk need not wait for space.
 	needsSpace := !onlyNewest || !m.Built
 	var b batch
 	flush := func(done []string) error {
-		records := make([]*record, 0, len(b.records))
+		records := make([]*rowmap.Record, 0, len(b.records))
 		for i := range b.records {
 			if b.records[i].Offset <= m.Offset {
 				records = append(records, &b.records[i])
@@ -334,8 +336,8 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		if len(keys) > 1 {
 			budget = maxBatchBytes
 		}
-		mapped := newMapper(m.plan)
-		mapped.assumeCleared(changes)
+		mapped := rowmap.NewMapper(m.plan)
+		mapped.AssumeCleared(changes)
 		more, err := r.mapRecords(ctx, m, mapped, records, budget)
 		if err == nil && len(more) > 0 && needsSpace {
 			err = r.o.CheckSpace()
@@ -351,7 +353,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		// Retried streams are not dirty yet, and queries must not see a part of their events.
 		interrupts := done == nil && !m.Dirty
 		advance := func(c *cursor) { c.Dirty = c.Dirty || interrupts }
-		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func(db *writeConn) error {
+		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func(db *dbfile.Conn) error {
 			err := m.writeChanges(db, r.shard, all, nil)
 			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
 				err = markDirty(db, m.table, r.shard, keys[i])
@@ -363,7 +365,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		}})
 	}
 	for _, key := range keys {
-		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(m.plan.topic), Key: []byte(key), From: event.Point{Kind: event.Start}}
+		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(m.plan.Topic), Key: []byte(key), From: event.Point{Kind: event.Start}}
 		if onlyNewest {
 			spec.From, spec.Backwards, spec.Limit = r.point(m.cursor), true, 1
 		}

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
 )
 
 // wipeScope is what a wipe covers: everything that was deleted before it began.
@@ -20,7 +22,7 @@ type wipeScope struct {
 // call AbortWipe. A later deletion sets residue again.
 func (w *writer) beginWipe() (scope *wipeScope) {
 	w.set.update(func() {
-		if len(w.discarded) > 0 || w.file.hasPendingPages() || w.set.writer != w {
+		if len(w.discarded) > 0 || w.file.HasPendingPages() || w.set.writer != w {
 			return
 		}
 		scope = &wipeScope{residue: w.residue, drops: len(w.dropped), purged: map[*lane]uint64{}}
@@ -31,7 +33,7 @@ func (w *writer) beginWipe() (scope *wipeScope) {
 				if !l.started {
 					continue
 				}
-				record := wipedLane{Topic: t.plan.topic, Shard: shard, History: l.history}
+				record := wipedLane{Topic: t.plan.Topic, Shard: shard, History: l.history}
 				if !t.foreign {
 					record.UpTo = t.clearedUpTo(shard)
 					record.Purged = t.progress.Cursors[shard].Purged
@@ -89,17 +91,17 @@ func (w *writer) clearSearch(t *table) error {
 	var s scan
 	var before progress
 	var names []string
-	w.file.inspect(func() {
+	w.file.Inspect(func() {
 		s, names = t.beginScan(), t.searchTables()
 		w.set.inspect(func() { before = t.progress.clone() })
 	})
 	for _, search := range names {
 		exists := func() bool { return slices.Contains(t.searchTables(), search) }
-		if err := clearSearch(w.file, search, exists); err != nil {
+		if err := indexes.ClearSearch(w.file, search, exists); err != nil {
 			return err
 		}
 	}
-	return w.endScan(s, nil, func(db *writeConn) error {
+	return w.endScan(s, nil, func(db *dbfile.Conn) error {
 		w.set.update(func() {
 			w.residue = true
 			t.progress.Cleared = new(before.Removals)
@@ -139,7 +141,7 @@ func (t *table) erased(view string) (all []retention.ViewProgress) {
 		if !l.started {
 			continue
 		}
-		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard, FromEvents: !t.plan.withState}
+		progress := retention.ViewProgress{View: view, Topic: t.plan.Topic, Shard: shard, FromEvents: !t.plan.WithState}
 		progress.History = t.progress.Cursors[shard].History
 		if !t.foreign { // the removals of another history are unrelated
 			progress.UpTo = l.wiped

@@ -14,7 +14,9 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 const (
@@ -179,7 +181,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if r.hasDueRemovals(m, end) {
 		return false, r.applyRemovals(ctx, m, end)
 	}
-	if m.capture.newestLayout.Load().lacksSourceTypes() && !m.Dirty {
+	if m.capture.newestLayout.Load().LacksSourceTypes() && !m.Dirty {
 		if err := r.loadSourceTypes(ctx, m); err != nil {
 			return false, err
 		}
@@ -245,7 +247,7 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 		return false, err
 	}
 	if b.end.Offset > ceiling {
-		b.records = slices.DeleteFunc(b.records, func(e record) bool { return e.Offset > ceiling })
+		b.records = slices.DeleteFunc(b.records, func(e rowmap.Record) bool { return e.Offset > ceiling })
 		b.end.Offset, b.last = ceiling, false
 	}
 	var updates []*update
@@ -272,17 +274,17 @@ func (r *runner) commit(updates ...*update) error { return r.writer.commit(r.sha
 
 // mapBatch returns the update that advances a table through a batch.
 func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, error) {
-	if m.plan.captured {
+	if m.plan.Captured {
 		if err := r.followDefinitions(ctx, m, b.end.Offset); err != nil {
 			return nil, err
 		}
-		if err := r.o.Coverage.Shard(r.shard).FollowCapture(ctx, m.plan.topic, b.end); err != nil {
+		if err := r.o.Coverage.Shard(r.shard).FollowCapture(ctx, m.plan.Topic, b.end); err != nil {
 			return nil, err
 		}
 	}
-	var records []*record
+	var records []*rowmap.Record
 	for i := range b.records {
-		if e := &b.records[i]; e.Offset > m.Offset && string(e.Topic) == m.plan.topic {
+		if e := &b.records[i]; e.Offset > m.Offset && string(e.Topic) == m.plan.Topic {
 			records = append(records, e)
 		}
 	}
@@ -308,21 +310,21 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	if b.commits > 1 {
 		budget = maxBatchBytes
 	}
-	u.mapped = newMapper(m.plan)
+	u.mapped = rowmap.NewMapper(m.plan)
 	changes, err := r.mapRecords(ctx, m, u.mapped, records, budget)
 	if err != nil || len(changes) == 0 {
 		return u, err
 	}
 	var mustYield func() bool
 	if !r.shared {
-		r.eventBytes = u.mapped.bytes / len(records)
+		r.eventBytes = u.mapped.Bytes / len(records)
 		if b.commits > 1 && len(records) > 2*busyLimit(r.eventBytes) { // with a margin, because sizes vary
 			mustYield = r.scheduler.isWriterNeeded
 		}
 	}
 	dirty, err := r.shrinkLongStreams(m.table, changes)
 	u.only = changes
-	u.write = func(db *writeConn) error {
+	u.write = func(db *dbfile.Conn) error {
 		if err := m.writeChanges(db, r.shard, changes, mustYield); err != nil {
 			return err
 		}
@@ -335,21 +337,21 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 }
 
 // mapRecords returns the changes of events. It fails with errBatchTooLarge once their rows exceed budget.
-func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
-	if m.plan.withState {
+func (r *runner) mapRecords(ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int) ([]rowmap.Change, error) {
+	if m.plan.WithState {
 		return r.mapStates(ctx, m, to, records, budget)
 	}
-	if m.plan.folds() {
+	if m.plan.Folds() {
 		if err := r.loadRows(m.table, to, records, budget); err != nil {
 			return nil, err
 		}
 	}
-	changes := make([]change, 0, len(records))
+	changes := make([]rowmap.Change, 0, len(records))
 	for _, e := range records {
-		if c, ok := to.mapEvent(e); ok {
+		if c, ok := to.MapEvent(e); ok {
 			changes = append(changes, c)
 		}
-		if to.bytes > budget {
+		if to.Bytes > budget {
 			return nil, errBatchTooLarge
 		}
 	}
@@ -357,18 +359,18 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records [
 }
 
 // loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
-func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) error {
-	keys := to.neededRows(records)
+func (r *runner) loadRows(t *table, to *rowmap.Mapper, records []*rowmap.Record, budget int) error {
+	keys := to.NeededRows(records)
 	if len(keys) == 0 {
 		return nil
 	}
-	return r.writer.read(t, func(db *writeConn) error {
-		sql := "select * from " + t.names.rows + " where key = ?"
+	return r.writer.read(t, func(db *dbfile.Conn) error {
+		sql := "select * from " + t.names.Rows + " where key = ?"
 		for _, key := range keys {
-			if err := db.query(sql, to.addRow, key); err != nil {
+			if err := db.Query(sql, to.AddRow, key); err != nil {
 				return err
 			}
-			if to.bytes > budget {
+			if to.Bytes > budget {
 				return errBatchTooLarge
 			}
 		}

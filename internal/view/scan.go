@@ -1,12 +1,16 @@
 package view
 
-import "github.com/gesta-db/gesta/internal/resource"
+import (
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
+)
 
 // scan is a long read of a table, during which the caller holds no lock.
 type scan struct {
 	t *table
 	// These fields have the values from when the scan began.
-	names       tableNames
+	names       indexes.Names
 	spec        resource.View
 	alterations int
 }
@@ -18,8 +22,8 @@ func (t *table) beginScan() scan {
 
 // endScan returns the error of a scan, or else calls save. It does neither if the table was dropped, renamed or indexed
 // meanwhile.
-func (w *writer) endScan(s scan, failure error, save func(*writeConn) error) error {
-	return w.file.withConn(func(db *writeConn) error {
+func (w *writer) endScan(s scan, failure error, save func(*dbfile.Conn) error) error {
+	return w.file.WithConn(func(db *dbfile.Conn) error {
 		if s.t.dropped || s.t.statistics.alterations != s.alterations {
 			return nil
 		}

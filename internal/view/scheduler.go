@@ -60,7 +60,7 @@ func (s *scheduler) start(shard uint32, shared bool) *runner {
 		o: s.o, scheduler: s, writer: s.writer, shard: shard, shared: shared,
 		wake: make(chan struct{}, 1), limit: busyBatchEvents,
 	}
-	s.writer.file.spawn(r.run)
+	s.writer.file.Go(r.run)
 	return r
 }
 
@@ -130,7 +130,7 @@ func busyLimit(eventBytes int) int { return min(busyBatchEvents, 1+busyBatchByte
 
 // isWriterNeeded reports whether a runner waits for the writer while queries are waiting for runners.
 func (s *scheduler) isWriterNeeded() bool {
-	return s.writer.file.hasWaitingRunners() && s.waiters.waitedRecently()
+	return s.writer.file.HasWaitingRunners() && s.waiters.waitedRecently()
 }
 
 // hasEarlierQuery reports whether a query waits for a table, and needs none of the removals that the table lacks.
@@ -141,12 +141,12 @@ func (s *scheduler) hasEarlierQuery(m member, shard uint32) (has bool) {
 
 // sharesStates reports whether a table is being built from the same states as another.
 func (s *scheduler) sharesStates(m member) (shares bool) {
-	if !m.plan.withState || m.Built {
+	if !m.plan.WithState || m.Built {
 		return false
 	}
 	s.tables.inspect(func() {
 		shares = slices.ContainsFunc(s.tables.list(), func(t *table) bool {
-			return t != m.table && t.plan.withState && t.plan.topic == m.plan.topic && !t.built()
+			return t != m.table && t.plan.WithState && t.plan.Topic == m.plan.Topic && !t.built()
 		})
 	})
 	return shares

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -12,14 +14,14 @@ import (
 // small b-tree: large ones arrive complete from an indexBuild, and leave in hidden tables.
 type schemaChange struct {
 	w  *writer
-	db *writeConn
+	db *dbfile.Conn
 	// discarded lists the hidden tables that the dropper must receive with the commit.
 	discarded []*hiddenTable
 }
 
 // newSchemaChange prepares a change of the schema.
-func (w *writer) newSchemaChange(db *writeConn) *schemaChange {
-	db.closeStatements()
+func (w *writer) newSchemaChange(db *dbfile.Conn) *schemaChange {
+	db.CloseStatements()
 	return &schemaChange{w: w, db: db}
 }
 
@@ -70,21 +72,21 @@ func (c *schemaChange) assign(a *assignment, from *definition) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.db.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), a.t.id)
+	return c.db.Exec(`update "@tables" set definition = ? where id = ?`, string(encoded), a.t.id)
 }
 
 // rename changes the names of a table from those of one definition to those of another.
 func (c *schemaChange) rename(t *table, from, to *definition) error {
 	was, next := t.namesUnder(from), t.namesUnder(to)
-	pairs := [][2]string{{was.rows, next.rows}, {was.history, next.history}}
+	pairs := [][2]string{{was.Rows, next.Rows}, {was.History, next.History}}
 	if len(from.Spec.Search) > 0 {
-		pairs = append(pairs, [2]string{was.search, next.search})
+		pairs = append(pairs, [2]string{was.Search, next.Search})
 	}
 	for _, pair := range pairs {
 		if pair[0] == pair[1] {
 			continue
 		}
-		if err := c.db.raw().Exec("alter table " + pair[0] + " rename to " + pair[1]); err != nil {
+		if err := c.db.Raw().Exec("alter table " + pair[0] + " rename to " + pair[1]); err != nil {
 			return err
 		}
 		if err := c.w.resetStatistics(c.db, t, pair[0], pair[1]); err != nil {
@@ -99,7 +101,7 @@ func (c *schemaChange) changeIndexes(a *assignment) error {
 	t, names := a.t, a.t.namesUnder(&a.def)
 	dropObject := func(kind, name string) error { return c.drop(&a.def, kind, name) }
 	for _, x := range a.removed {
-		if err := x.drop(c.db, names, dropObject); err != nil {
+		if err := x.Drop(c.db, names, dropObject); err != nil {
 			return err
 		}
 	}
@@ -115,36 +117,36 @@ func (c *schemaChange) changeIndexes(a *assignment) error {
 		if slices.Contains(t.builds, b) {
 			continue
 		}
-		if err := b.start(c.db, names); err != nil {
+		if err := b.Start(c.db, names); err != nil {
 			return err
 		}
-		if err := newHiddenTable(b.hidden, &t.def).register(c.db); err != nil {
+		if err := newHiddenTable(b.Hidden, &t.def).register(c.db); err != nil {
 			return err
 		}
 	}
 	if a.isNew || len(a.removed)+len(a.added) == 0 {
 		return nil
 	}
-	return c.w.resetStatistics(c.db, t, names.rows, names.rows)
+	return c.w.resetStatistics(c.db, t, names.Rows, names.Rows)
 }
 
-func (c *schemaChange) addIndex(t *table, names tableNames, x tableIndex) error {
-	if b := findBuild(t.builds, x); b != nil {
-		return b.adopt(c.db, names)
+func (c *schemaChange) addIndex(t *table, names indexes.Names, x indexes.Index) error {
+	if b := indexes.FindBuild(t.builds, x); b != nil {
+		return b.Adopt(c.db, names)
 	}
-	return x.create(c.db, names)
+	return x.Create(c.db, names)
 }
 
 // endBuilds drops the triggers and the hidden tables of a table's builds, except those to keep.
-func (c *schemaChange) endBuilds(t *table, keep []*indexBuild) error {
+func (c *schemaChange) endBuilds(t *table, keep []*indexes.Build) error {
 	for _, b := range t.builds {
 		if slices.Contains(keep, b) {
 			continue
 		}
-		if err := b.dropTriggers(c.db); err != nil {
+		if err := b.DropTriggers(c.db); err != nil {
 			return err
 		}
-		if err := c.dropHidden(newHiddenTable(b.hidden, &t.def)); err != nil {
+		if err := c.dropHidden(newHiddenTable(b.Hidden, &t.def)); err != nil {
 			return err
 		}
 	}
@@ -155,9 +157,9 @@ func (c *schemaChange) dropTable(t *table) error {
 	if err := c.endBuilds(t, nil); err != nil {
 		return err
 	}
-	names := []string{t.names.rows, t.names.history, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
+	names := []string{t.names.Rows, t.names.History, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
 	if len(t.def.Spec.Search) > 0 {
-		names = append(names, t.names.search)
+		names = append(names, t.names.Search)
 	}
 	return c.unregister(t.id, &t.def, names...)
 }
@@ -173,7 +175,7 @@ func (c *schemaChange) unregister(id int64, of *definition, names ...string) err
 			return err
 		}
 	}
-	return c.db.exec(`delete from "@tables" where id = ?`, id)
+	return c.db.Exec(`delete from "@tables" where id = ?`, id)
 }
 
 // selectTrees returns the b-trees of an index, of a table and its indexes, or of a full-text table, which has no root
@@ -185,7 +187,7 @@ const selectTrees = `select name from sqlite_schema where rootpage > 0 and (?1 i
 // drop drops a "table" or an "index" with a quoted name, if it exists. Its large b-trees move to hidden tables first.
 func (c *schemaChange) drop(of *definition, kind, name string) error {
 	var trees []string
-	err := c.db.query(selectTrees, func(row *sqlite.Stmt) error {
+	err := c.db.Query(selectTrees, func(row *sqlite.Stmt) error {
 		trees = append(trees, row.Column(0).Text())
 		return nil
 	}, sqlite.Unquote(name))
@@ -197,15 +199,15 @@ func (c *schemaChange) drop(of *definition, kind, name string) error {
 			return err
 		}
 	}
-	return c.db.raw().Exec("drop " + kind + " if exists " + name)
+	return c.db.Raw().Exec("drop " + kind + " if exists " + name)
 }
 
 func (c *schemaChange) discardIfLarge(of *definition, name string) error {
-	isLarge, err := c.db.raw().HasPages(name, c.w.largePages)
+	isLarge, err := c.db.Raw().HasPages(name, c.w.largePages)
 	if err != nil || !isLarge {
 		return err
 	}
-	tree, err := c.db.raw().Tree(name)
+	tree, err := c.db.Raw().Tree(name)
 	if err != nil {
 		return err
 	}

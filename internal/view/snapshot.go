@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
@@ -76,14 +77,14 @@ type Snapshot struct {
 	past      bool     // the request has At
 	// unconfirmed is set if the meta group has not confirmed the definitions in time.
 	unconfirmed bool
-	reader      reader
+	reader      dbfile.Reader
 }
 
 // Snapshot waits until the views have reached the requested position, and are at one position in each shard. It then calls
 // r.Begin. If ctx is done first, the error names a view and the cause. The caller must release the snapshot.
 func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	for {
-		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, reader: reader{interrupt: r.Interrupt}}
+		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, reader: dbfile.Reader{Interrupt: r.Interrupt}}
 		for _, name := range r.Views {
 			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.demand.tables, t.t) {
 				n.demand.tables = append(n.demand.tables, t.t)
@@ -153,7 +154,7 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 	targets := map[uint32]feed.Mark{}
 	for _, t := range n.demand.tables {
 		if len(t.lanes) == 0 { // the topic may just have been created through another node
-			if _, _, err := o.Router.Topic(ctx, []byte(t.plan.topic)); err != nil {
+			if _, _, err := o.Router.Topic(ctx, []byte(t.plan.Topic)); err != nil {
 				return nil, err
 			}
 		}
@@ -217,7 +218,7 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 	n.probes = n.store.prober.findings.count
 	for _, t := range n.demand.tables {
 		if len(t.lanes) == 0 {
-			n.MissingTopics = append(n.MissingTopics, t.plan.topic)
+			n.MissingTopics = append(n.MissingTopics, t.plan.Topic)
 		}
 		for _, l := range t.lanes {
 			if !r.Stale {
@@ -228,7 +229,7 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 	n.key = r.Key
 	n.changes = countChanges(n.demand.tables, n.key)
 	n.Position = positionOf(n.demand.tables...)
-	n.store.readers.add(&n.reader)
+	n.store.readers.Add(&n.reader)
 	return nil
 }
 
@@ -250,7 +251,7 @@ func positionOf(some ...*table) (list position.List) {
 }
 
 // Release reports that the read transaction has ended. It may be called more than once.
-func (n *Snapshot) Release() { n.store.readers.remove(&n.reader) }
+func (n *Snapshot) Release() { n.store.readers.Remove(&n.reader) }
 
 // WaitChange waits until HasChanged would return true. It notices new rows at once, and new warnings after the next probe.
 func (n *Snapshot) WaitChange(ctx context.Context) error {
@@ -351,13 +352,13 @@ func (s *Store) Resolve(
 func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
 	_ = s.tables.await(ctx, func() func() error {
 		f := s.tables.file()
-		if f == nil || f.path != path {
+		if f == nil || f.Path != path {
 			return nil
 		}
 		// A file that exists may also fail to open for lack of file descriptors, which a rebuild does not cure.
-		if isUnusable(cause) {
-			f.noteError(cause)
-		} else if f.check() == nil {
+		if dbfile.IsUnusable(cause) {
+			f.NoteError(cause)
+		} else if f.Check() == nil {
 			return nil
 		}
 		s.reconciler.wakeUp()

@@ -29,7 +29,7 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 		if err := r.followTakeover(ctx, m); err != nil {
 			return err
 		}
-		if err := m.capture.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
+		if err := m.capture.coverage.FollowCapture(ctx, m.plan.Topic, end); err != nil {
 			return err
 		}
 		if l.expiryChecked >= r.mark.Removal {
@@ -62,11 +62,11 @@ func (r *runner) watchExpiry(ctx context.Context, m member, end position.Positio
 	}
 	i := slices.IndexFunc(removal.Topics, func(t event.TopicRemoval) bool {
 		expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
-		return t.Topic == m.plan.topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
+		return t.Topic == m.plan.Topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
 	})
 	var upTo uint64
 	if i >= 0 {
-		topic, _ := r.o.Meta.Resource(resource.KindTopic, m.plan.topic)
+		topic, _ := r.o.Meta.Resource(resource.KindTopic, m.plan.Topic)
 		upTo, err = m.capture.coverage.ExpiredUpTo(ctx, fallback.Removal{
 			TopicRemoval: removal.Topics[i], TrimmedUpTo: max(removal.Offset, 1) - 1,
 			HadPolicy: topic.HadRetention(), HadLimit: topic.HadRetentionLimit(),

@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
@@ -17,7 +18,7 @@ import (
 // SourceTypes is what a statement assumes about the columns of a captured view.
 type SourceTypes struct {
 	table      *Table
-	layout     *layout
+	layout     *rowmap.Layout
 	collations map[string]coverage.Collation
 	timeZone   string
 	dates      []typing.Dates
@@ -28,7 +29,7 @@ func (t *Table) SourceTypes() (SourceTypes, bool) {
 	if t.layout == nil {
 		return SourceTypes{}, false
 	}
-	types := SourceTypes{table: t, layout: t.t.capture.newestLayout.Load(), dates: t.t.plan.heldDates()}
+	types := SourceTypes{table: t, layout: t.t.capture.newestLayout.Load(), dates: t.t.plan.HeldDates()}
 	if t.t.capture.coverage != nil {
 		types.collations = t.t.capture.coverage.Collations(t.Topic)
 		types.timeZone = t.t.capture.coverage.TimeZone(t.Topic)
@@ -46,7 +47,7 @@ func (s SourceTypes) IsOutdated() bool {
 // Columns describes the view's columns by their names in lower case. It omits those that the view's definition adds.
 func (s SourceTypes) Columns() map[string]typing.Captured {
 	l := s.layout
-	if !l.equal(s.table.layout) { // the table is about to be replaced
+	if !l.Equal(s.table.layout) { // the table is about to be replaced
 		l = s.table.layout
 	}
 	columns := map[string]typing.Captured{}
@@ -59,10 +60,10 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 			columns[name] = typing.Captured{Builtin: true, VersionsOf: s.table.Topic}
 		}
 	}
-	nameOf := func(i int) string { return s.table.t.plan.capturedColumns()[i].Name }
+	nameOf := func(i int) string { return s.table.t.plan.CapturedColumns()[i].Name }
 	for i, c := range l.Columns {
 		columns[strings.ToLower(nameOf(i))] = typing.Captured{
-			Type:     l.sourceType(i, s.collations[c.Name]).WithDates(s.dates[i]),
+			Type:     l.SourceType(i, s.collations[c.Name]).WithDates(s.dates[i]),
 			TimeZone: s.timeZone,
 			InMySQL:  l.Engine != "" && l.Engine != tabledef.Postgres,
 		}

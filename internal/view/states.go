@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter/int64mark"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 const (
@@ -33,12 +34,12 @@ var errNoHandler = errors.New("no handler is attached, and an event has no snaps
 // skipsStates reports whether the runner ignores the events that a later one in the log supersedes, so that a build loads
 // each entity once.
 func (r *runner) skipsStates(m member) bool {
-	return m.plan.withState && !m.history && !m.Built && !r.caughtUp
+	return m.plan.WithState && !m.history && !m.Built && !r.caughtUp
 }
 
 // wantedStates returns the indexes of the records whose states a table needs. Without history, that is only the last one
 // of each stream.
-func (r *runner) wantedStates(ctx context.Context, m member, records []*record) ([]int, error) {
+func (r *runner) wantedStates(ctx context.Context, m member, records []*rowmap.Record) ([]int, error) {
 	last := map[string]int{}
 	for i, e := range records {
 		last[string(e.Key)] = i
@@ -46,7 +47,7 @@ func (r *runner) wantedStates(ctx context.Context, m member, records []*record) 
 	var wanted []int
 	for i, e := range records {
 		isEntity := len(e.Key) > 0
-		if isEntity && !e.isTombstone() && (m.history || last[string(e.Key)] == i) {
+		if isEntity && !e.IsTombstone() && (m.history || last[string(e.Key)] == i) {
 			wanted = append(wanted, i)
 		}
 	}
@@ -57,11 +58,11 @@ func (r *runner) wantedStates(ctx context.Context, m member, records []*record) 
 }
 
 // mapStates implements mapRecords for a view with states.
-func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
-	changes := make([]change, len(records))
+func (r *runner) mapStates(ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int) ([]rowmap.Change, error) {
+	changes := make([]rowmap.Change, len(records))
 	for i, e := range records {
-		changes[i] = change{key: string(e.Key), offset: e.Offset, recorded: e.Recorded, tombstone: e.isTombstone()}
-		changes[i].clear = e.isTombstone()
+		changes[i] = rowmap.Change{Key: string(e.Key), Offset: e.Offset, Recorded: e.Recorded, Tombstone: e.IsTombstone()}
+		changes[i].Clear = e.IsTombstone()
 	}
 	wanted, err := r.wantedStates(ctx, m, records)
 	if err != nil {
@@ -72,11 +73,11 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		return nil, err
 	}
 	r.slow = r.slow && len(wanted) == 0
-	var needed []*record
-	var targets []*change
+	var needed []*rowmap.Record
+	var targets []*rowmap.Change
 	for _, i := range wanted {
-		if isInSpans(withheld[changes[i].key], changes[i].offset) {
-			to.mapState(&changes[i], records[i], nil, errErasedEvent)
+		if isInSpans(withheld[changes[i].Key], changes[i].Offset) {
+			to.MapState(&changes[i], records[i], nil, errErasedEvent)
 			continue
 		}
 		needed = append(needed, records[i])
@@ -84,29 +85,29 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 	}
 	source := r.scheduler.stateSource(m)
 	var mu sync.Mutex // guards to and the runner
-	err = r.readStates(ctx, m, source, needed, func(i int, got statebatch.Result, origins stateOrigins) error {
+	err = r.readStates(ctx, m, source, needed, func(i int, got statebatch.Result, origins rowmap.StateOrigins) error {
 		mu.Lock()
 		defer mu.Unlock()
 		r.slow = r.slow || got.Took > sharedStateTimeout
 		switch state, err := got.State, got.Err; {
 		case errs.CodeOf(err) == errs.Gone || err == nil && state == nil:
-			targets[i].clear = true
+			targets[i].Clear = true
 		case err == nil:
 			if err := source.record(state.Version, &origins); err != nil {
 				return err
 			}
 			origins.Unmarked = source.unmarked && len(int64mark.Of(state.Data)) == 0
-			to.merge(&origins)
-			to.mapState(targets[i], needed[i], state, nil)
+			to.Merge(&origins)
+			to.MapState(targets[i], needed[i], state, nil)
 		case isPermanent(err):
-			to.mapState(targets[i], needed[i], nil, fmt.Errorf(foldFailure+"%w", err))
+			to.MapState(targets[i], needed[i], nil, fmt.Errorf(foldFailure+"%w", err))
 		default:
 			return source.withoutData(err)
 		}
 		if source.hasHandler {
 			r.reportState(m)
 		}
-		if to.bytes > budget {
+		if to.Bytes > budget {
 			return errBatchTooLarge
 		}
 		return nil
@@ -117,12 +118,12 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 // readStates passes the state after each record to deliver, concurrently. Unlike a command, it does not wait for a handler
 // to attach, because the runner must remain free to apply removals.
 func (r *runner) readStates(
-	ctx context.Context, m member, source stateSource, records []*record,
-	deliver func(i int, got statebatch.Result, origins stateOrigins) error,
+	ctx context.Context, m member, source stateSource, records []*rowmap.Record,
+	deliver func(i int, got statebatch.Result, origins rowmap.StateOrigins) error,
 ) error {
 	mark := statebatch.Mark(r.mark)
 	b := &statebatch.Batch{Window: r.window, Query: statebatch.Query{
-		Kind: m.plan.topic, Shard: r.shard, Version: source.version, Mark: &mark,
+		Kind: m.plan.Topic, Shard: r.shard, Version: source.version, Mark: &mark,
 		EveryEvent: m.history, InOrder: m.history, Follows: m.Built, Events: make([]statebatch.Event, len(records)),
 	}}
 	for i, e := range records {
@@ -139,7 +140,7 @@ func (r *runner) readStates(
 		b.Timeout = r.stateTimeout()
 		b.Snapshot = func(ctx context.Context, i int) (*event.State, error) { return r.snapshotAt(ctx, records[i], source) }
 		b.Deliver = func(i int, got statebatch.Result) error {
-			return deliver(i, got, stateOrigins{LackedHandler: source.fromEvents})
+			return deliver(i, got, rowmap.StateOrigins{LackedHandler: source.fromEvents})
 		}
 		return r.o.States.Read(ctx, b)
 	}
@@ -147,7 +148,7 @@ func (r *runner) readStates(
 	for i, e := range records {
 		last[string(e.Key)] = i
 	}
-	origins := make([]stateOrigins, len(records))
+	origins := make([]rowmap.StateOrigins, len(records))
 	b.Deliver = func(i int, got statebatch.Result) error { return deliver(i, got, origins[i]) }
 	return b.Compute(ctx, func(ctx context.Context, i int) (*event.State, error) {
 		return r.stateFromEvents(ctx, records[i], last[string(records[i].Key)] == i, source, &origins[i])
@@ -155,7 +156,7 @@ func (r *runner) readStates(
 }
 
 // withoutSuperseded returns those of the wanted records that are the newest of their streams.
-func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wanted []int) (newest []int, err error) {
+func (r *runner) withoutSuperseded(ctx context.Context, records []*rowmap.Record, wanted []int) (newest []int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	for some := range slices.Chunk(wanted, maxLookups) {
@@ -178,7 +179,7 @@ func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wante
 // stateFromEvents returns an entity's state after an event, and records in origins what the fold of all events has
 // revealed. isLast is set for the last state that a batch needs of the stream.
 func (r *runner) stateFromEvents(
-	ctx context.Context, e *record, isLast bool, source stateSource, origins *stateOrigins,
+	ctx context.Context, e *rowmap.Record, isLast bool, source stateSource, origins *rowmap.StateOrigins,
 ) (*event.State, error) {
 	deadline := time.Now().Add(r.stateTimeout())
 	foldCtx, cancel := context.WithDeadline(ctx, deadline)
@@ -217,7 +218,7 @@ func (r *runner) stateTimeout() time.Duration {
 }
 
 // stateFromSnapshot returns the snapshot of an event, or has a handler continue from an earlier one.
-func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateSource) (*event.State, error) {
+func (r *runner) stateFromSnapshot(ctx context.Context, e *rowmap.Record, source stateSource) (*event.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.stateTimeout())
 	defer cancel()
 	snapshot, err := r.snapshotAt(ctx, e, source)
@@ -228,7 +229,7 @@ func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateS
 }
 
 // snapshotAt returns the snapshot of an event, or nil. It fails if the state needs a handler, and none is attached.
-func (r *runner) snapshotAt(ctx context.Context, e *record, source stateSource) (*event.State, error) {
+func (r *runner) snapshotAt(ctx context.Context, e *rowmap.Record, source stateSource) (*event.State, error) {
 	loaded, err := r.log.Load(ctx, event.LoadSpec{Topic: e.Topic, Key: e.Key, MaxRevision: e.Revision, SnapshotOnly: true})
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // stateSource describes how a table obtains the states of one batch.
@@ -45,7 +46,7 @@ func stateSourceOf(t *table, states States) stateSource {
 }
 
 // record adds the version of a state from this source to origins. It fails if a pinned table cannot use the state.
-func (s stateSource) record(version uint32, origins *stateOrigins) error {
+func (s stateSource) record(version uint32, origins *rowmap.StateOrigins) error {
 	if s.version != nil && version != *s.version {
 		if s.pinned {
 			return fmt.Errorf("a handler declares state version %d, but returns version %d; "+
@@ -54,7 +55,7 @@ func (s stateSource) record(version uint32, origins *stateOrigins) error {
 		origins.Misdeclared = s.profiles
 		version = *s.version
 	}
-	origins.addVersion(version)
+	origins.AddVersion(version)
 	origins.Inferred = s.legacy
 	return nil
 }

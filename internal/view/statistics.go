@@ -8,6 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -42,8 +45,8 @@ func (t *Table) Nulls(column int) Nulls {
 
 // tableCounts is the result of counting a table.
 type tableCounts struct {
-	Indexes indexCounts `json:"indexes"`
-	Nulls   []Nulls     `json:"nulls"` // parallel to the columns
+	Indexes indexes.Counts `json:"indexes"`
+	Nulls   []Nulls        `json:"nulls"` // parallel to the columns
 	// Writes is the value of progress.Growth.Writes when the count began.
 	Writes int64 `json:"writes"`
 }
@@ -51,7 +54,7 @@ type tableCounts struct {
 // loadCounts restores the counts of an earlier run, unless the indexes have changed since.
 func (t *table) loadCounts() {
 	counts := t.progress.Counts
-	if len(counts.Nulls) == len(t.plan.columns) && counts.Indexes.covers(t.allIndexes(&t.def.Spec)) {
+	if len(counts.Nulls) == len(t.plan.Columns) && counts.Indexes.Covers(t.allIndexes(&t.def.Spec)) {
 		t.statistics.counted = counts
 	}
 }
@@ -69,15 +72,15 @@ func (s *statistics) isCounted() bool { return s.counted.Indexes != nil }
 
 // hasChanged reports whether the counts must be saved.
 func (s *statistics) hasChanged() bool {
-	return s.isCounted() && !(s.counted.Indexes.resembles(s.saved.Indexes) && slices.Equal(s.counted.Nulls, s.saved.Nulls))
+	return s.isCounted() && !(s.counted.Indexes.Resembles(s.saved.Indexes) && slices.Equal(s.counted.Nulls, s.saved.Nulls))
 }
 
 // isDue reports whether the table must be counted: after as many writes as it has rows, or a tenth of that once they
 // pause. The cost of counting is thus proportional to that of the writes.
 func (s *statistics) isDue(writes int64) bool {
-	threshold := s.counted.Indexes.rows()
+	threshold := s.counted.Indexes.Rows()
 	if writes == s.seen {
-		threshold = s.counted.Indexes.rows() / 10
+		threshold = s.counted.Indexes.Rows() / 10
 	}
 	return !s.isCounted() || writes-s.counted.Writes > max(threshold, minPlannedRows/10)
 }
@@ -94,14 +97,14 @@ func (w *writer) analyze(ctx context.Context) error {
 			return err
 		}
 	}
-	return w.file.withConn(func(db *writeConn) error { return w.saveStatistics(db, built) })
+	return w.file.WithConn(func(db *dbfile.Conn) error { return w.saveStatistics(db, built) })
 }
 
 func (w *writer) countIfDue(ctx context.Context, t *table) error {
 	var s scan
 	var writes int64
 	var due bool
-	w.file.inspect(func() {
+	w.file.Inspect(func() {
 		w.set.inspect(func() { writes = t.progress.Growth.Writes })
 		due = !t.dropped && len(t.outdated) == 0 && t.statistics.isDue(writes)
 		t.statistics.seen = writes
@@ -111,14 +114,14 @@ func (w *writer) countIfDue(ctx context.Context, t *table) error {
 		return nil
 	}
 	var counts tableCounts
-	err := w.file.read(ctx, func(conn *sqlite.Conn) (err error) {
+	err := w.file.Read(ctx, func(conn *sqlite.Conn) (err error) {
 		if err := w.measure(conn, t); err != nil {
 			return err
 		}
 		counts, err = s.count(conn)
 		return err
 	})
-	return w.endScan(s, err, func(db *writeConn) error {
+	return w.endScan(s, err, func(db *dbfile.Conn) error {
 		counts.Writes = writes
 		t.statistics.counted = counts
 		w.set.update(func() { t.progress.Counts = counts })
@@ -128,14 +131,14 @@ func (w *writer) countIfDue(ctx context.Context, t *table) error {
 
 // count counts the table and its history.
 func (s scan) count(conn *sqlite.Conn) (counts tableCounts, err error) {
-	counts.Indexes, err = countIndexes(conn, s.names, s.t.allIndexes(&s.spec))
+	counts.Indexes, err = indexes.Count(conn, s.names, s.t.allIndexes(&s.spec))
 	if err == nil {
-		counts.Nulls, err = countNulls(conn, s.names.rows, s.t.plan.columns)
+		counts.Nulls, err = countNulls(conn, s.names.Rows, s.t.plan.Columns)
 	}
 	return counts, err
 }
 
-func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, error) {
+func countNulls(conn *sqlite.Conn, table string, columns []rowmap.Column) ([]Nulls, error) {
 	var shares []string
 	for _, c := range columns {
 		shares = append(shares, "avg("+sqlite.Quote(c.Name)+" is null)")
@@ -156,9 +159,9 @@ func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, err
 }
 
 // saveStatistics writes the counts that have changed.
-func (w *writer) saveStatistics(db *writeConn, built []*table) error {
+func (w *writer) saveStatistics(db *dbfile.Conn, built []*table) error {
 	changed := slices.DeleteFunc(built, func(t *table) bool { return t.dropped || !t.statistics.hasChanged() })
-	isLarge := func(t *table) bool { return t.statistics.counted.Indexes.rows() >= minPlannedRows }
+	isLarge := func(t *table) bool { return t.statistics.counted.Indexes.Rows() >= minPlannedRows }
 	if len(changed) == 0 || (!w.hasStatistics && !slices.ContainsFunc(changed, isLarge)) {
 		return nil
 	}
@@ -177,35 +180,35 @@ func (w *writer) saveStatistics(db *writeConn, built []*table) error {
 	return nil
 }
 
-func writeStatistics(db *writeConn, changed []*table) error {
+func writeStatistics(db *dbfile.Conn, changed []*table) error {
 	// This analyzes nothing, but creates sqlite_stat1 if it is missing, and loads it into the writer's planner.
 	const reload = "analyze sqlite_schema"
-	if err := db.raw().Exec(reload); err != nil {
+	if err := db.Raw().Exec(reload); err != nil {
 		return err
 	}
 	for _, t := range changed {
-		err := db.exec("delete from sqlite_stat1 where tbl in (?, ?)", sqlite.Unquote(t.names.rows), sqlite.Unquote(t.names.history))
+		err := db.Exec("delete from sqlite_stat1 where tbl in (?, ?)", sqlite.Unquote(t.names.Rows), sqlite.Unquote(t.names.History))
 		if err != nil {
 			return err
 		}
 		for index, counts := range t.statistics.counted.Indexes {
 			list := strings.Trim(fmt.Sprint(counts), "[]")
-			err := db.exec("insert into sqlite_stat1 select tbl_name, name, ? from sqlite_schema where name = ?", list, index)
+			err := db.Exec("insert into sqlite_stat1 select tbl_name, name, ? from sqlite_schema where name = ?", list, index)
 			if err != nil {
 				return err
 			}
 		}
 	}
-	return db.raw().Exec(reload)
+	return db.Raw().Exec(reload)
 }
 
 // resetStatistics has an altered table counted again. Until then, its saved counts follow it to its new name.
-func (w *writer) resetStatistics(db *writeConn, t *table, was, name string) error {
+func (w *writer) resetStatistics(db *dbfile.Conn, t *table, was, name string) error {
 	t.statistics.counted = tableCounts{}
 	t.statistics.saved = tableCounts{}
 	t.statistics.alterations++
 	if !w.hasStatistics {
 		return nil
 	}
-	return db.exec("update sqlite_stat1 set tbl = ? where tbl = ?", sqlite.Unquote(name), sqlite.Unquote(was))
+	return db.Exec("update sqlite_stat1 set tbl = ? where tbl = ?", sqlite.Unquote(name), sqlite.Unquote(was))
 }

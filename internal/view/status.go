@@ -68,7 +68,7 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 			}
 			if warnings := notice.Texts(t.warnings()); len(warnings) > 0 && t.def.Serving {
 				p := health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")}
-				if t.plan.withState {
+				if t.plan.WithState {
 					p.Remedy = "check that the view's definition fits its state version, and that a build of that version " +
 						"reads all events; see gesta views describe " + t.def.Name
 				}

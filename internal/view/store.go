@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
@@ -65,8 +66,8 @@ type Store struct {
 	stopped chan struct{}
 
 	tables     *tableSet
-	dir        *directory
-	readers    *readers
+	dir        *dbfile.Dir
+	readers    *dbfile.Readers
 	waiters    *waiters
 	refresher  *refresher
 	comparer   *comparer
@@ -84,8 +85,8 @@ func Open(o Options) *Store {
 		Health: o.Health, Logger: o.Logger, Stopped: s.stopped,
 		Probes: func() uint64 { return s.prober.findings.count }, Warnings: s.staleWarnings,
 	})
-	s.readers = &readers{}
-	s.dir = &directory{path: o.Dir, node: o.Node, cluster: o.Cluster, logger: o.Logger, readers: s.readers}
+	s.readers = &dbfile.Readers{}
+	s.dir = &dbfile.Dir{Path: o.Dir, Node: o.Node, Cluster: o.Cluster, Logger: o.Logger, Readers: s.readers}
 	s.waiters = &waiters{}
 	s.refresher = &refresher{meta: o.Meta, wake: make(chan struct{}, 1), stopped: s.stopped}
 	s.comparer = &comparer{o: s.o, tables: s.tables, refresher: s.refresher}
@@ -104,7 +105,7 @@ func Open(o Options) *Store {
 	})
 	s.reconciler.resume(ctx) // at once, because stale queries must not wait for a quorum
 	unregister := o.Health.Register(func() []health.Problem {
-		return append(s.reporter.healthCheck(), s.dir.healthCheck()...)
+		return append(s.reporter.healthCheck(), s.dir.HealthCheck()...)
 	})
 	go func() {
 		defer close(s.stopped)
@@ -137,7 +138,7 @@ func (s *Store) CurrentCatalog() *Catalog {
 // Erased reports which removals this node's files reflect.
 func (s *Store) Erased() (all []retention.ViewProgress) {
 	s.tables.inspect(func() {
-		if !s.dir.isClean() {
+		if !s.dir.IsClean() {
 			all = append(all, retention.ViewProgress{})
 		}
 		all = append(all, s.tables.erased()...)

@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -15,7 +18,7 @@ import (
 // Other packages only read its fields. Unless a method states otherwise, its caller holds the read lock.
 type table struct {
 	// plan, lanes, shards and history never change. lanes has one entry for each shard of the topic.
-	plan  *plan
+	plan  *rowmap.Plan
 	lanes map[uint32]*lane
 	// shards lists the keys of lanes in order.
 	shards []uint32
@@ -27,12 +30,12 @@ type table struct {
 	// def and names, and the next three fields, change under both the file lock and the write lock. Either lock suffices
 	// to read them.
 	def     definition
-	names   tableNames
+	names   indexes.Names
 	dropped bool
 	// builds lists the indexes that are being built. outdated lists those of def that an earlier release has not created
 	// in their current form.
-	builds   []*indexBuild
-	outdated []tableIndex
+	builds   []*indexes.Build
+	outdated []indexes.Index
 
 	o  *tableOptions
 	id int64
@@ -56,7 +59,7 @@ type table struct {
 }
 
 func newTable(o *tableOptions, id int64, d definition) (*table, error) {
-	p, err := compile(&d.Spec, d.Layout, o.Schemas())
+	p, err := rowmap.Compile(&d.Spec, d.Layout, o.Schemas())
 	if err != nil {
 		return nil, err
 	}
@@ -71,12 +74,12 @@ func newTable(o *tableOptions, id int64, d definition) (*table, error) {
 	t.progress.Base = new(emptySize)
 	t.progress.Cleared = new(int64)
 	t.capture.newestLayout.Store(d.Layout)
-	if p.captured && len(t.shards) > 0 {
+	if p.Captured && len(t.shards) > 0 {
 		t.capture.coverage = o.Coverage.Shard(t.shards[0])
 	}
-	t.heldText = make([]atomic.Uint32, len(p.columns))
-	t.onlyText = make([]atomic.Bool, len(p.columns))
-	for i, c := range p.columns {
+	t.heldText = make([]atomic.Uint32, len(p.Columns))
+	t.onlyText = make([]atomic.Bool, len(p.Columns))
+	for i, c := range p.Columns {
 		t.onlyText[i].Store(c.Type == "")
 	}
 	for _, shard := range d.Topic.Shards {
@@ -114,7 +117,7 @@ func (t *table) built() bool {
 // computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
 // tableSet.mu.
 func (t *table) computes(want *definition) bool {
-	if !t.def.Layout.equal(want.Layout) || t.hasLegacyRows() {
+	if !t.def.Layout.Equal(want.Layout) || t.hasLegacyRows() {
 		return false
 	}
 	a, b := t.def.Spec, want.Spec
@@ -123,40 +126,40 @@ func (t *table) computes(want *definition) bool {
 }
 
 // internal returns the quoted name of one of the table's objects that queries cannot read. It needs no lock.
-func (t *table) internal(suffix string) string { return internalName(t.id, suffix) }
+func (t *table) internal(suffix string) string { return indexes.InternalName(t.id, suffix) }
 
 // namesUnder returns the names that the table has under a definition.
-func (t *table) namesUnder(d *definition) tableNames {
-	n := tableNames{
-		id: t.id, rows: t.internal(""), history: t.internal(resource.HistorySuffix), search: t.internal(resource.SearchSuffix),
+func (t *table) namesUnder(d *definition) indexes.Names {
+	n := indexes.Names{
+		ID: t.id, Rows: t.internal(""), History: t.internal(resource.HistorySuffix), Search: t.internal(resource.SearchSuffix),
 	}
 	if d.Serving {
-		n.rows, n.search = sqlite.Quote(d.Name), sqlite.Quote(d.Name+resource.SearchSuffix)
+		n.Rows, n.Search = sqlite.Quote(d.Name), sqlite.Quote(d.Name+resource.SearchSuffix)
 	}
 	if d.Serving && t.history && !d.HistoryHidden {
-		n.history = sqlite.Quote(d.Name + resource.HistorySuffix)
+		n.History = sqlite.Quote(d.Name + resource.HistorySuffix)
 	}
 	return n
 }
 
 // create creates the table under some names, without indexes.
-func (t *table) create(db *writeConn, n tableNames) error {
+func (t *table) create(db *dbfile.Conn, n indexes.Names) error {
 	ddl := fmt.Sprintf(`%s;
 		create table %s (id integer primary key, events blob);
 		create table %s (shard integer, key text, primary key (shard, key)) without rowid;
 		create table %s (id integer);`,
-		CreateTable(n.rows, t.plan.columns), t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed"))
+		rowmap.CreateTable(n.Rows, t.plan.Columns), t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed"))
 	if t.history {
-		ddl += CreateTable(n.history, t.historyColumns())
+		ddl += rowmap.CreateTable(n.History, t.historyColumns())
 	}
-	if err := db.raw().Exec(ddl); err != nil {
+	if err := db.Raw().Exec(ddl); err != nil {
 		return err
 	}
-	return db.exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
+	return db.Exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
 }
 
 // isValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the
 // newest fold if the node refolds. The caller holds the read lock.
 func (t *table) isValid() bool {
-	return !t.foreign && t.def.Topic.equal(placementOf(t.o, t.plan.topic)) && !t.isFromEarlierFold()
+	return !t.foreign && t.def.Topic.equal(placementOf(t.o, t.plan.Topic)) && !t.isFromEarlierFold()
 }

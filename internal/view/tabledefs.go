@@ -14,11 +14,12 @@ import (
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // definitionLog holds the definitions of a topic's table that have been read from one shard.
 type definitionLog struct {
-	versions []tableVersion
+	versions []rowmap.TableVersion
 	end      position.Position
 	problem  error // why the view cannot follow the table
 }
@@ -32,15 +33,15 @@ func (r *runner) followDefinitions(ctx context.Context, m member, offset uint64)
 		offset = max(offset, known.Offset)
 	}
 	count := len(log.versions)
-	err := r.readDefinitions(ctx, m.plan.topic, log, offset)
+	err := r.readDefinitions(ctx, m.plan.Topic, log, offset)
 	if errs.CodeOf(err) == errs.Trimmed { // retention keeps the definitions of all retained rows
 		*log = definitionLog{}
 		count = 0
-		err = r.readDefinitions(ctx, m.plan.topic, log, offset)
+		err = r.readDefinitions(ctx, m.plan.Topic, log, offset)
 	}
 	if len(log.versions) > count {
-		var newest *layout
-		newest, log.problem = layoutOf(log.versions)
+		var newest *rowmap.Layout
+		newest, log.problem = rowmap.LayoutOf(log.versions)
 		if log.problem == nil {
 			if failed := r.watchTakeover(ctx, m, newest); failed != nil {
 				m.capture.isExamined.Store(false) // until watchSources has completed the search
@@ -53,7 +54,7 @@ func (r *runner) followDefinitions(ctx context.Context, m member, offset uint64)
 	}
 	if err == nil && len(log.versions) == 0 {
 		return fmt.Errorf("no source has captured a table into topic %s yet; check the topic's name, and "+
-			"`gesta sources list`", m.plan.topic)
+			"`gesta sources list`", m.plan.Topic)
 	}
 	return errors.Join(err, log.problem)
 }
@@ -103,7 +104,7 @@ func (l *definitionLog) add(next event.Batch) error {
 			if err := json.Unmarshal(document, t); err != nil {
 				return fmt.Errorf("the table definition at offset %d is malformed: %w", e.Offset, err)
 			}
-			versions = append(versions, tableVersion{Table: t, offset: e.Offset, recorded: e.RecordedTime.UnixNano()})
+			versions = append(versions, rowmap.TableVersion{Table: t, Offset: e.Offset, Recorded: e.RecordedTime.UnixNano()})
 		}
 	}
 	l.versions = versions
@@ -121,14 +122,14 @@ func (r *runner) loadSourceTypes(ctx context.Context, m member) error {
 
 // inferInitialSnapshot returns cursor.Initial after a table's next records. Release 0.5 depends on it after a rollback, so
 // it is maintained even if the source has recorded the snapshot.
-func (r *runner) inferInitialSnapshot(ctx context.Context, m member, records []*record) (fallback.InitialSnapshot, error) {
+func (r *runner) inferInitialSnapshot(ctx context.Context, m member, records []*rowmap.Record) (fallback.InitialSnapshot, error) {
 	known := m.Initial
-	if !m.history || !m.plan.captured {
+	if !m.history || !m.plan.Captured {
 		return known, nil
 	}
 	definitions := m.lane.definitions.versions
 	known.Source = definitions[len(definitions)-1].Source
-	known.End = max(known.End, definitions[0].offset)
+	known.End = max(known.End, definitions[0].Offset)
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	return known.After(ctx, r.readerSince(m.Removal), func(yield func(*eventwire.View) bool) {

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 )
 
 // recheckInterval is how often await repeats its check without a change.
@@ -105,7 +106,7 @@ func (s *tableSet) filter(matches func(*table) bool) (some []*table) {
 
 // file returns the open file, or nil while there are no views. The caller holds the read lock, or is the
 // reconciler.
-func (s *tableSet) file() *file {
+func (s *tableSet) file() *dbfile.File {
 	if s.writer == nil {
 		return nil
 	}
@@ -147,10 +148,10 @@ func (s *tableSet) publish(change func()) {
 
 // transact runs write in a transaction. It then commits and calls apply in one step, so that no query sees one without
 // the other.
-func (s *tableSet) transact(db *writeConn, write func() error, apply func()) error {
-	return db.transact(write, func() (err error) {
+func (s *tableSet) transact(db *dbfile.Conn, write func() error, apply func()) error {
+	return db.Transact(write, func() (err error) {
 		s.publish(func() {
-			err = db.commit()
+			err = db.Commit()
 			if err == nil {
 				apply()
 			}
@@ -191,13 +192,13 @@ func (s *tableSet) replace(w *writer, all []*table) {
 	s.all = all
 	catalog := &Catalog{Tables: map[string]*Table{}, started: s.catalog().started}
 	if w != nil {
-		catalog.Path = w.file.path
+		catalog.Path = w.file.Path
 	}
 	for _, t := range all {
 		t.updateBuildProgress()
 		if d := &t.def; d.Serving {
 			catalog.Tables[d.Name] = &Table{
-				Name: d.plainName(), Stored: d.Name, Topic: t.plan.topic, Columns: t.plan.columns,
+				Name: d.plainName(), Stored: d.Name, Topic: t.plan.Topic, Columns: t.plan.Columns,
 				Search: d.Spec.Search, Indexes: t.indexedColumns(), t: t, layout: d.Layout,
 			}
 			catalog.addHistory(catalog.Tables[d.Name])

@@ -51,7 +51,7 @@ func (t *table) reason() string {
 			return "recomputing the streams of deleted events"
 		}
 	}
-	if t.plan.withState {
+	if t.plan.WithState {
 		return "it is behind the log, or waiting for a handler to compute states"
 	}
 	return "it is behind the log"
@@ -66,7 +66,7 @@ func (t *table) warnings() (all []notice.Notice) {
 			count = "at least " + count
 		}
 		var ofStates string
-		if t.plan.withState {
+		if t.plan.WithState {
 			ofStates = "; all values of an entity are NULL if it has an event that the view's build cannot read"
 		}
 		all = append(all, notice.New(notice.RowErrors,
@@ -86,7 +86,7 @@ func (t *table) warnings() (all []notice.Notice) {
 	if resource.IsStartedView(t.def.Name) { // the start has checked its fields, and an optional one may never have been set
 		return all
 	}
-	for _, x := range t.plan.missingFields(&p.observations) {
+	for _, x := range t.plan.MissingFields(&p.Observations) {
 		if t.built() {
 			all = append(all, notice.New(notice.MissingField,
 				"view %s: %s reads a field that no retained event or state has (%.100s); check its spelling", name, x.Field(), x))
@@ -121,7 +121,7 @@ func (s *tableSet) replacementReason(t *table) string {
 // isOutdated reports whether the table is about to be replaced although its resource is unchanged.
 func (t *table) isOutdated() bool {
 	l := t.capture.newestLayout.Load()
-	hasOldLayout := !t.def.Layout.equal(l) || l.lacksSourceTypes()
+	hasOldLayout := !t.def.Layout.Equal(l) || l.LacksSourceTypes()
 	return hasOldLayout || t.hasLegacyRows() || t.needsRepair()
 }
 

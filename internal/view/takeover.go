@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // followTakeover calls watchTakeover for the newest layout. It loads and saves cursor.CleanTakeover.
@@ -21,14 +22,14 @@ func (r *runner) followTakeover(ctx context.Context, m member) error {
 }
 
 // watchTakeover updates table.hasForeignRows for a layout, which may be nil.
-func (r *runner) watchTakeover(ctx context.Context, m member, l *layout) error {
+func (r *runner) watchTakeover(ctx context.Context, m member, l *rowmap.Layout) error {
 	if l == nil || len(l.Takeovers) == 0 || m.capture.coverage == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	last := l.Takeovers[0]
-	isRecorded, err := m.capture.coverage.WasRecording(ctx, m.plan.topic, l.Source, last.Time)
+	isRecorded, err := m.capture.coverage.WasRecording(ctx, m.plan.Topic, l.Source, last.Time)
 	if err != nil {
 		return err
 	}
@@ -38,7 +39,7 @@ func (r *runner) watchTakeover(ctx context.Context, m member, l *layout) error {
 	}
 	search := &m.lane.foreignRow
 	if search.Takeover != last.Offset {
-		*search = fallback.ForeignRow{Topic: m.plan.topic, Source: l.Source, Takeover: last.Offset}
+		*search = fallback.ForeignRow{Topic: m.plan.Topic, Source: l.Source, Takeover: last.Offset}
 	}
 	found, err := search.Find(ctx, r.log, r.readerSince(r.mark.Removal))
 	if err != nil {

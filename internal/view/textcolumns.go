@@ -1,6 +1,10 @@
 package view
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+)
 
 // A column without a type must be converted for a comparison with a key, which rules out some plans. That is unnecessary
 // for a text column: one that has never held a number.
@@ -38,7 +42,7 @@ func (t *table) observeValues(row []any) {
 }
 
 // loadTextColumns restores the text columns of a table from its file. After an error, the table has none.
-func (t *table) loadTextColumns(db *writeConn) (err error) {
+func (t *table) loadTextColumns(db *dbfile.Conn) (err error) {
 	columns := t.progress.TextColumns
 	if columns == nil {
 		columns, err = t.findTextColumns(db)
@@ -52,5 +56,5 @@ func (t *table) loadTextColumns(db *writeConn) (err error) {
 // HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state, and whether it has
 // held only numbers. Both change before the value is committed.
 func (t *Table) HasInt64(column int) (has, onlyNumbers bool) {
-	return t.t.plan.hasInt64(column)
+	return t.t.plan.HasInt64(column)
 }

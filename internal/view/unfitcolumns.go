@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -11,17 +12,17 @@ import (
 const unfitSample = 32
 
 // unfitColumns returns captured columns that have NULL for a value of the source database, such as NaN.
-func (t *table) unfitColumns(db *writeConn) (names []string, err error) {
+func (t *table) unfitColumns(db *dbfile.Conn) (names []string, err error) {
 	unfit := map[string]bool{}
 	query := fmt.Sprintf("select key from (select _error from %s where _error is not null limit %d), json_each(_error) "+
-		"where instr(value, 'does not fit')", t.names.rows, unfitSample)
-	err = db.raw().Query(query, func(row *sqlite.Stmt) error {
+		"where instr(value, 'does not fit')", t.names.Rows, unfitSample)
+	err = db.Raw().Query(query, func(row *sqlite.Stmt) error {
 		unfit[row.Column(0).Text()] = true
 		return nil
 	})
-	for i, c := range t.plan.capturedColumns() {
+	for i, c := range t.plan.CapturedColumns() {
 		if unfit[c.Name] {
-			names = append(names, t.plan.source[i].Name)
+			names = append(names, t.plan.Source[i].Name)
 		}
 	}
 	return names, err

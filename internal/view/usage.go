@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/indexes"
 	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -44,21 +46,21 @@ func (g *growth) add(other growth) {
 var emptySize = size{Bytes: 7 * pages.PageBytes}
 
 // writeRows calls write, updates the full-text index, and returns the effect on the table.
-func (t *table) writeRows(db *writeConn, write func(*writeConn) error) (g growth, err error) {
-	before, err := db.usedBytes()
+func (t *table) writeRows(db *dbfile.Conn, write func(*dbfile.Conn) error) (g growth, err error) {
+	before, err := db.UsedBytes()
 	if err != nil {
 		return g, err
 	}
-	changes := db.raw().TotalChanges()
-	g.Rows, err = db.raw().CountRows(sqlite.Unquote(t.names.rows), func() error { return write(db) })
+	changes := db.Raw().TotalChanges()
+	g.Rows, err = db.Raw().CountRows(sqlite.Unquote(t.names.Rows), func() error { return write(db) })
 	if err != nil {
 		return g, err
 	}
-	g.Writes = db.raw().TotalChanges() - changes
-	if err := updateSearch(db, t.names, t.def.Spec.Search); err != nil {
+	g.Writes = db.Raw().TotalChanges() - changes
+	if err := indexes.UpdateSearch(db, t.names, t.def.Spec.Search); err != nil {
 		return g, err
 	}
-	after, err := db.usedBytes()
+	after, err := db.UsedBytes()
 	g.Bytes = after - before
 	return g, err
 }
@@ -71,22 +73,22 @@ func (s scan) measureBase(conn *sqlite.Conn) (*size, error) {
 			where tbl_name glob '@%[2]d *' or tbl_name in
 				(?1, ?2, ?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
 		) - coalesce(progress ->> '$.growth.bytes', 0)
-		from "@tables" where id = %[2]d`, s.names.rows, s.t.id)
+		from "@tables" where id = %[2]d`, s.names.Rows, s.t.id)
 	base := &size{}
 	err := conn.Query(sql, func(row *sqlite.Stmt) error {
 		base.Rows = row.Column(0).Int()
 		base.Bytes = row.Column(1).Int()
 		return nil
-	}, sqlite.Unquote(s.names.rows), sqlite.Unquote(s.names.history))
+	}, sqlite.Unquote(s.names.Rows), sqlite.Unquote(s.names.History))
 	return base, err
 }
 
 // measure scans a table, and saves its size.
 func (w *writer) measure(conn *sqlite.Conn, t *table) error {
 	var s scan
-	w.file.inspect(func() { s = t.beginScan() })
+	w.file.Inspect(func() { s = t.beginScan() })
 	base, err := s.measureBase(conn)
-	return w.endScan(s, err, func(db *writeConn) error {
+	return w.endScan(s, err, func(db *dbfile.Conn) error {
 		w.set.update(func() { t.progress.Base = base })
 		return t.setProgress(db, "base", base)
 	})
@@ -115,11 +117,11 @@ type usage struct {
 func (s *tableSet) countErrors(ctx context.Context, t *table) uint64 {
 	var last, u usage
 	var name string
-	var f *file
+	var f *dbfile.File
 	s.inspect(func() {
 		last = t.usage
 		u = usage{errors: uint64(t.progress.Errors), changes: t.changes}
-		name = sqlite.Unquote(t.names.rows)
+		name = sqlite.Unquote(t.names.Rows)
 		f = s.file()
 	})
 	began := time.Now()
@@ -129,7 +131,7 @@ func (s *tableSet) countErrors(ctx context.Context, t *table) uint64 {
 		}
 		ctx, cancel := context.WithTimeout(ctx, errorCountTimeout)
 		defer cancel()
-		_ = f.read(ctx, func(conn *sqlite.Conn) error { return u.readErrors(conn, name) })
+		_ = f.Read(ctx, func(conn *sqlite.Conn) error { return u.readErrors(conn, name) })
 	}
 	if took := time.Since(began); took > slowErrorCount && u.errors >= maxCountedErrors {
 		u.expires = began.Add(10 * took)

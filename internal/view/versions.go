@@ -32,7 +32,7 @@ func (t *table) hasStates() bool { return len(t.progress.Versions) > 0 }
 // avoidsSnapshots reports whether the table's next states must be folded from the events. Commands derive new snapshots
 // from stale ones, so those would undo a rebuild even after it has ended.
 func (t *table) avoidsSnapshots() bool {
-	return t.def.FromEvents && (!t.built() || t.progress.snapshotsDiffer())
+	return t.def.FromEvents && (!t.built() || t.progress.SnapshotsDiffer())
 }
 
 // preferredVersion returns t's version if it is attached, and otherwise the highest attached one. It returns nil if there
@@ -126,15 +126,15 @@ func needsFold(d *definition, serving *table) bool {
 		return true
 	}
 	p := &serving.progress
-	return p.LackedHandler || (p.snapshotsDiffer() && serving.version() == d.StateVersion)
+	return p.LackedHandler || (p.SnapshotsDiffer() && serving.version() == d.StateVersion)
 }
 
 // isFromEarlierFold reports whether the fold may have changed since the table was created, on a node that refolds.
 func (t *table) isFromEarlierFold() bool {
-	if !t.plan.withState || !t.o.States.Refolds() {
+	if !t.plan.WithState || !t.o.States.Refolds() {
 		return false
 	}
-	d := t.o.States.Deployment(t.plan.topic)
+	d := t.o.States.Deployment(t.plan.Topic)
 	pin := t.def.Spec.StateVersion
 	canRebuild := len(d.StateVersions) > 0 && (pin == nil || slices.Contains(d.StateVersions, *pin))
 	return canRebuild && !d.IsCheckingFold && d.FoldID != t.def.FoldID
@@ -149,7 +149,7 @@ const foldCheckReason = "a new handler is computing a sample of states"
 
 // stateWarnings describes why the rows of a serving table may not match the states of the application.
 func (s *tableSet) stateWarnings(t *table) (all []notice.Notice) {
-	if !t.plan.withState {
+	if !t.plan.WithState {
 		return nil
 	}
 	if conflict := s.versionConflict(t); conflict != "" {
@@ -157,7 +157,7 @@ func (s *tableSet) stateWarnings(t *table) (all []notice.Notice) {
 	}
 	// What one view has discovered about the snapshots applies to all that read them.
 	isStale := func(other *table) bool {
-		return other.progress.snapshotsDiffer() && other.plan.topic == t.plan.topic && other.version() == t.version()
+		return other.progress.SnapshotsDiffer() && other.plan.Topic == t.plan.Topic && other.version() == t.version()
 	}
 	if slices.ContainsFunc(s.all, isStale) {
 		all = append(all, notice.New(notice.StaleSnapshots, "view %s: %s; increase the state version", t.def.plainName(), t.staleness()))
@@ -197,7 +197,7 @@ func (s *tableSet) versionConflict(t *table) string {
 
 func (t *table) staleness() string {
 	return fmt.Sprintf("snapshots of %s in state version %d differ from the fold of their events, and commands build on them",
-		t.plan.topic, t.version())
+		t.plan.Topic, t.version())
 }
 
 // notes describes the builds of a view for its status. They do not concern queries.
@@ -224,7 +224,7 @@ func (s *tableSet) stateProblems(t *table) (all []health.Problem) {
 	var missing missingVersionError
 	if errors.As(t.cause(), &missing) && !slices.Contains(attached, missing.version) {
 		all = append(all, health.Problem{
-			Code: health.NoFittingBuild, Subject: t.plan.topic, Remedy: missing.remedy(),
+			Code: health.NoFittingBuild, Subject: t.plan.Topic, Remedy: missing.remedy(),
 			Cause: fmt.Sprintf("view %s waits for state version %d, which no attached build writes", t.def.Name, missing.version),
 			// The handler may be restarting, or the view's build has stopped and the next survey will find it unused.
 			Transient: len(attached) == 0 || resource.IsStartedView(t.def.Name),
@@ -233,9 +233,9 @@ func (s *tableSet) stateProblems(t *table) (all []health.Problem) {
 	if t.progress.StaleSnapshots && (len(attached) == 0 || slices.Contains(attached, t.version())) {
 		cause := fmt.Sprintf("%s (found by the rebuild of view %s)", t.staleness(), t.def.Name)
 		remedy := "check that decide does not modify the state, " +
-			"increase the state version of " + t.plan.topic + ", deploy that build, " +
+			"increase the state version of " + t.plan.Topic + ", deploy that build, " +
 			"and then run gesta subscriptions rebuild for each table that stores its states"
-		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause, Remedy: remedy})
+		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.Topic, Cause: cause, Remedy: remedy})
 	}
 	if conflict := s.versionConflict(t); conflict != "" && t.def.Serving {
 		all = append(all, health.Problem{

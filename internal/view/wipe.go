@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -37,7 +38,7 @@ var errOverdue = errs.New(errs.Unavailable, "the query was ended so that deleted
 type wiper struct {
 	o      *maintainOptions
 	writer *writer
-	file   *file
+	file   *dbfile.File
 	// erasureWaits is set while the receipt of an erasure waits for a wipe.
 	erasureWaits *atomic.Bool
 
@@ -55,7 +56,7 @@ func (w *wiper) run(ctx context.Context) {
 		err := errors.Join(w.clearSearches(w.findErasures(ctx)), w.wipe(ctx), w.limitLog())
 		if err != nil && ctx.Err() == nil {
 			w.o.Logger.Error("cannot clear deleted data from the file of the views; retrying",
-				"file", w.file.path, "error", err)
+				"file", w.file.Path, "error", err)
 		}
 		_ = retry.Sleep(ctx, wipeInterval)
 	}
@@ -105,14 +106,14 @@ func (w *wiper) wipe(ctx context.Context) error {
 	// A full disk must not keep an erasure from completing.
 	if err := w.writer.endWipe(scope); err != nil && ctx.Err() == nil {
 		w.o.Logger.Warn("cannot record which erasures the views have applied; a restart will confirm them again",
-			"file", f.path, "error", err)
+			"file", f.Path, "error", err)
 	}
 	if scope.drops == 0 {
 		return nil
 	}
-	if err := f.releaseSpace(ctx); err != nil && ctx.Err() == nil {
+	if err := f.ReleaseSpace(ctx); err != nil && ctx.Err() == nil {
 		w.o.Logger.Warn("cannot return the disk space of dropped views; other views will reuse it",
-			"file", f.path, "error", err)
+			"file", f.Path, "error", err)
 	}
 	return nil
 }
@@ -120,14 +121,14 @@ func (w *wiper) wipe(ctx context.Context) error {
 // limitLog shortens a log that readers have kept from being reused.
 func (w *wiper) limitLog() error {
 	f := w.file
-	if f.logBytes() > maxLogBytes {
+	if f.LogBytes() > maxLogBytes {
 		_, err := w.truncateLog(true)
 		return err
 	}
 	if !w.erasureWaits.Load() {
 		w.blockedSince = time.Time{}
 	}
-	f.checkpointAbove(checkpointBytes) // no commit may follow the end of those readers
+	f.CheckpointAbove(dbfile.CheckpointBytes) // no commit may follow the end of those readers
 	return nil
 }
 
@@ -137,9 +138,9 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 		return false, nil
 	}
 	var began time.Time
-	err = w.file.withConn(func(db *writeConn) error {
+	err = w.file.WithConn(func(db *dbfile.Conn) error {
 		began = time.Now()
-		return db.truncateLog(urgent)
+		return db.TruncateLog(urgent)
 	})
 	if !errors.Is(err, sqlite.ErrBusy) {
 		w.nextTruncation = time.Now().Add(wipePauseFactor * time.Since(began))
@@ -151,7 +152,7 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 		w.blockedSince = began
 	}
 	if urgent && time.Since(w.blockedSince) > readerTimeout {
-		w.file.readers.interrupt(errOverdue)
+		w.file.Readers.Interrupt(errOverdue)
 	}
 	return false, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -34,23 +35,23 @@ func (w *writer) saveWipe(lanes []wipedLane) error {
 	}
 	w.savedWipe = lanes               // a failure is not retried, because the earlier record remains true
 	encoded, _ := json.Marshal(lanes) // cannot fail for strings and numbers
-	return w.file.withConn(func(db *writeConn) error {
-		err := db.transact(func() error {
-			if err := db.raw().Exec(createWipeRecord); err != nil {
+	return w.file.WithConn(func(db *dbfile.Conn) error {
+		err := db.Transact(func() error {
+			if err := db.Raw().Exec(createWipeRecord); err != nil {
 				return err
 			}
-			return db.exec(`insert or replace into "@wiped" values (1, ?)`, string(encoded))
-		}, db.commit)
+			return db.Exec(`insert or replace into "@wiped" values (1, ?)`, string(encoded))
+		}, db.Commit)
 		if err != nil {
 			return err
 		}
-		return db.exec("pragma wal_checkpoint(passive)") // only checkpoints sync
+		return db.Exec("pragma wal_checkpoint(passive)") // only checkpoints sync
 	})
 }
 
 // loadWipe sets w.dropped and the lanes of a file's tables from its record. Without one, no removal counts as wiped.
-func (w *writer) loadWipe(db *writeConn, all []*table) {
-	err := db.raw().Query(`select lanes from "@wiped"`, func(row *sqlite.Stmt) error {
+func (w *writer) loadWipe(db *dbfile.Conn, all []*table) {
+	err := db.Raw().Query(`select lanes from "@wiped"`, func(row *sqlite.Stmt) error {
 		return json.Unmarshal(row.Column(0).Bytes(), &w.savedWipe)
 	})
 	if err != nil {
@@ -73,7 +74,7 @@ func (w *writer) loadWipe(db *writeConn, all []*table) {
 			l.started = c.Offset > 0
 			l.history = c.History
 			if l.started && c.History == newest[shard].History {
-				l.wiped = w.oldestWipe(t.plan.topic, shard, newest[shard].newestRemoval())
+				l.wiped = w.oldestWipe(t.plan.Topic, shard, newest[shard].newestRemoval())
 			}
 		}
 	}

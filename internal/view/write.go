@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -19,13 +21,13 @@ const maxCountedErrors = 10_000
 type update struct {
 	t *table
 	// write changes the table's rows. It is nil if only the progress changes.
-	write func(*writeConn) error
+	write func(*dbfile.Conn) error
 	// advance changes the cursor of the runner's shard.
 	advance func(*cursor)
 	// only lists the changes if write affects no other streams than theirs.
-	only []change
+	only []rowmap.Change
 	// mapped is the mapper of the written rows, if there are any.
-	mapped *mapper
+	mapped *rowmap.Mapper
 	// removes is set if write deletes removed data.
 	removes bool
 
@@ -35,7 +37,7 @@ type update struct {
 }
 
 // saveProgress is the write of an update that changes no rows, but must outlast a restart.
-func saveProgress(*writeConn) error { return nil }
+func saveProgress(*dbfile.Conn) error { return nil }
 
 func (u *update) applyTo(p *progress, shard uint32) {
 	if u.advance != nil {
@@ -44,7 +46,7 @@ func (u *update) applyTo(p *progress, shard uint32) {
 		p.Cursors[shard] = c
 	}
 	if u.mapped != nil {
-		p.add(&u.mapped.observations)
+		p.Add(&u.mapped.Observations)
 	}
 	if u.write != nil {
 		p.Errors = u.errors
@@ -64,7 +66,7 @@ var errBatchTooLarge = errors.New("the rows of a batch are too large")
 // definitions of tables. It is safe for concurrent use, and its callers hold no lock unless a method states otherwise.
 type writer struct {
 	// file never changes.
-	file *file
+	file *dbfile.File
 
 	set        *tableSet
 	largePages int          // the size from which a b-tree is filled or emptied in a hidden table
@@ -84,7 +86,7 @@ type writer struct {
 }
 
 // newWriter returns the writer of a file. A b-tree of largePages or more is filled or emptied in a hidden table.
-func (s *tableSet) newWriter(f *file, largePages int) *writer {
+func (s *tableSet) newWriter(f *dbfile.File, largePages int) *writer {
 	return &writer{file: f, set: s, largePages: largePages}
 }
 
@@ -98,18 +100,18 @@ func (w *writer) install(all []*table, startRunners func()) {
 }
 
 // read calls visit in a transaction, unless the table has been dropped.
-func (w *writer) read(t *table, visit func(*writeConn) error) error {
-	return w.file.withConnForRunner(func(db *writeConn) error {
+func (w *writer) read(t *table, visit func(*dbfile.Conn) error) error {
+	return w.file.WithConnForRunner(func(db *dbfile.Conn) error {
 		if t.dropped {
 			return nil
 		}
-		return db.transact(func() error { return visit(db) }, db.commit)
+		return db.Transact(func() error { return visit(db) }, db.Commit)
 	})
 }
 
 // query is like read, for one statement.
 func (w *writer) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
-	return w.read(t, func(db *writeConn) error { return db.query(sql, row, args...) })
+	return w.read(t, func(db *dbfile.Conn) error { return db.Query(sql, row, args...) })
 }
 
 // commit applies updates atomically. If none of them writes rows, it changes only the state in memory: after a restart,
@@ -132,7 +134,7 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 	}
 	const activity = "writing to the file of the views"
 	w.set.writing.Working(activity)
-	return w.file.withConnForRunner(func(db *writeConn) error {
+	return w.file.WithConnForRunner(func(db *dbfile.Conn) error {
 		w.set.writing.Working(activity) // the previous writer has ended the wait
 		defer w.set.writing.Idle()
 		write := func() error {
@@ -152,7 +154,7 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 }
 
 // write writes the rows of an update, and the progress that results from it.
-func (w *writer) write(db *writeConn, shard uint32, u *update) (err error) {
+func (w *writer) write(db *dbfile.Conn, shard uint32, u *update) (err error) {
 	t := u.t
 	if u.write == nil || t.dropped {
 		return nil
@@ -161,20 +163,20 @@ func (w *writer) write(db *writeConn, shard uint32, u *update) (err error) {
 		return err
 	}
 	for _, b := range t.builds {
-		if err := b.update(db, t.names); err != nil {
+		if err := b.Update(db, t.names); err != nil {
 			return err
 		}
 	}
 	var p progress
 	w.set.inspect(func() { p = t.progress.clone() })
-	if p.Errors > 0 || u.mapped != nil && u.mapped.hasErrors {
-		sql := "select count(*) from (select 1 from " + t.names.rows + " where _error is not null limit ?)"
-		u.errors, err = db.integer(sql, maxCountedErrors)
+	if p.Errors > 0 || u.mapped != nil && u.mapped.HasErrors {
+		sql := "select count(*) from (select 1 from " + t.names.Rows + " where _error is not null limit ?)"
+		u.errors, err = db.Integer(sql, maxCountedErrors)
 		if err != nil {
 			return err
 		}
 	}
-	if u.errors > 0 && t.plan.captured {
+	if u.errors > 0 && t.plan.Captured {
 		u.unfit, err = t.unfitColumns(db)
 		if err != nil {
 			return err
@@ -183,39 +185,39 @@ func (w *writer) write(db *writeConn, shard uint32, u *update) (err error) {
 	u.applyTo(&p, shard)
 	p.TextColumns = t.textColumns()
 	p.TextNotations = t.textNotations()
-	p.Dates = t.plan.heldDates()
-	p.Int64Columns, p.StateTextColumns = t.plan.int64Columns()
+	p.Dates = t.plan.HeldDates()
+	p.Int64Columns, p.StateTextColumns = t.plan.Int64Columns()
 	encoded, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	return db.exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
+	return db.Exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
 }
 
 // writeChanges applies the changes of one shard to the rows and their history, in order. It fails with
 // errBatchTooLarge if mustYield, which may be nil, returns true between two changes.
-func (t *table) writeChanges(db *writeConn, shard uint32, changes []change, mustYield func() bool) error {
+func (t *table) writeChanges(db *dbfile.Conn, shard uint32, changes []rowmap.Change, mustYield func() bool) error {
 	versions := t.newVersionWriter(db, shard, changes)
-	deleteStream := "delete from " + t.names.rows + " where key = ?"
+	deleteStream := "delete from " + t.names.Rows + " where key = ?"
 	for i := range changes {
 		if i > 0 && mustYield != nil && mustYield() {
 			return errBatchTooLarge
 		}
 		c := &changes[i]
-		if t.def.Spec.KeepUnchanged && c.clear && !c.purge {
+		if t.def.Spec.KeepUnchanged && c.Clear && !c.Purge {
 			if err := t.replaceItems(db, versions, c); err != nil {
 				return err
 			}
 			continue
 		}
-		if c.clear {
-			if err := db.exec(deleteStream, c.key); err != nil {
+		if c.Clear {
+			if err := db.Exec(deleteStream, c.Key); err != nil {
 				return err
 			}
 		}
-		for _, row := range c.rows {
+		for _, row := range c.Rows {
 			t.observeValues(row)
-			if err := db.exec(t.upsert(c.missing), row...); err != nil {
+			if err := db.Exec(t.upsert(c.Missing), row...); err != nil {
 				return err
 			}
 		}
@@ -236,13 +238,13 @@ func (t *table) upsert(missing string) string {
 	}
 	p := t.plan
 	// Without the alias, a view named excluded would hide the new row.
-	sql := "insert into " + t.names.rows + ` as "@row" values (?` + strings.Repeat(", ?", len(p.columns)-1) + ")"
-	if p.folds() || t.def.Spec.KeepUnchanged {
-		sql += " on conflict (" + sqlite.QuoteList(p.primaryKey()) + ") do update set " + replaceColumns(p.columns)
-	} else if !p.perEvent && !p.isSplit() {
+	sql := "insert into " + t.names.Rows + ` as "@row" values (?` + strings.Repeat(", ?", len(p.Columns)-1) + ")"
+	if p.Folds() || t.def.Spec.KeepUnchanged {
+		sql += " on conflict (" + sqlite.QuoteList(p.PrimaryKey()) + ") do update set " + replaceColumns(p.Columns)
+	} else if !p.PerEvent && !p.IsSplit() {
 		sql += " on conflict (key) do update set revision = excluded.revision, recorded = excluded.recorded"
 		resolved := map[string]any{"delete": nil}
-		for i, c := range p.ownColumns() {
+		for i, c := range p.OwnColumns() {
 			if missing == "" || missing[i] == 0 {
 				sql += fmt.Sprintf(", %[1]s = excluded.%[1]s", sqlite.Quote(c.Name))
 				resolved[c.Name] = nil
@@ -254,7 +256,7 @@ func (t *table) upsert(missing string) string {
 		sql += ", _error = case when _error is null then excluded._error else nullif(json_patch(json_patch(_error, '" + string(patch) +
 			"'), coalesce(excluded._error, '{}')), '{}') end"
 	}
-	if len(t.upserts) == maxStatements {
+	if len(t.upserts) == dbfile.MaxStatements {
 		clear(t.upserts)
 	}
 	t.upserts[missing] = sql
@@ -262,7 +264,7 @@ func (t *table) upsert(missing string) string {
 }
 
 // replaceColumns returns the assignments of an upsert that sets each column after the key to its parameter.
-func replaceColumns(columns []Column) string {
+func replaceColumns(columns []rowmap.Column) string {
 	var assignments []string
 	for i := 1; i < len(columns); i++ {
 		assignments = append(assignments, fmt.Sprintf("%s = ?%d", sqlite.Quote(columns[i].Name), i+1))

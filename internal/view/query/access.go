@@ -12,6 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/indexes"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -156,9 +158,9 @@ func isWrite(sql string) bool {
 
 // createEmpty returns the statements that create tables with the names and columns of a view's.
 func createEmpty(t *view.Table) string {
-	sql := view.CreateTable(sqlite.Quote(t.Name), t.Columns) + ";"
+	sql := rowmap.CreateTable(sqlite.Quote(t.Name), t.Columns) + ";"
 	if len(t.Search) > 0 {
-		sql += view.CreateSearch(sqlite.Quote(t.Name+"_search"), t.Search)
+		sql += indexes.CreateSearch(sqlite.Quote(t.Name+"_search"), t.Search)
 	}
 	return sql
 }

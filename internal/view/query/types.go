@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
@@ -216,7 +217,7 @@ func (x *execution) assumeSearched(table, column string) viewColumn {
 	if t == nil {
 		return viewColumn{}
 	}
-	i := slices.IndexFunc(t.Columns, func(c view.Column) bool { return c.Name == column })
+	i := slices.IndexFunc(t.Columns, func(c rowmap.Column) bool { return c.Name == column })
 	if i < 0 {
 		return viewColumn{}
 	}

@@ -1,10 +1,11 @@
-package view
+package indexes
 
 import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -15,39 +16,39 @@ import (
 // pagesPerCommit limits how long clearSearch delays a query that waits for the writer.
 const pagesPerCommit = 64
 
-// clearSearch removes deleted terms from the full-text table with a quoted name, in short transactions. It calls exists
+// ClearSearch removes deleted terms from the full-text table with a quoted name, in short transactions. It calls exists
 // under the file lock before each, and stops once the table has been dropped or renamed.
-func clearSearch(f *file, search string, exists func() bool) error {
+func ClearSearch(f *dbfile.File, search string, exists func() bool) error {
 	// repeat runs step in separate transactions for as long as it returns true.
-	repeat := func(step func(*writeConn) (more bool, err error)) (err error) {
+	repeat := func(step func(*dbfile.Conn) (more bool, err error)) (err error) {
 		for more := true; more && err == nil; {
-			err = f.withConn(func(db *writeConn) error {
+			err = f.WithConn(func(db *dbfile.Conn) error {
 				more = exists()
 				if !more {
 					return nil
 				}
-				return db.transact(func() (err error) { more, err = step(db); return err }, db.commit)
+				return db.Transact(func() (err error) { more, err = step(db); return err }, db.Commit)
 			})
 		}
 		return err
 	}
-	if err := repeat(func(db *writeConn) (bool, error) { return mergeSearch(db, search) }); err != nil {
+	if err := repeat(func(db *dbfile.Conn) (bool, error) { return mergeSearch(db, search) }); err != nil {
 		return err
 	}
 	after := separator{term: []byte{}}
-	return repeat(func(db *writeConn) (bool, error) { return replaceSeparators(db, search, &after) })
+	return repeat(func(db *dbfile.Conn) (bool, error) { return replaceSeparators(db, search, &after) })
 }
 
 // mergeSearch continues the merges of a full-text index, and reports whether there were any.
-func mergeSearch(db *writeConn, search string) (worked bool, err error) {
-	before, err := db.integer("select total_changes()")
+func mergeSearch(db *dbfile.Conn, search string) (worked bool, err error) {
+	before, err := db.Integer("select total_changes()")
 	if err != nil {
 		return false, err
 	}
-	if err := db.exec("insert into "+search+" ("+search+", rank) values ('merge', ?)", pagesPerCommit); err != nil {
+	if err := db.Exec("insert into "+search+" ("+search+", rank) values ('merge', ?)", pagesPerCommit); err != nil {
 		return false, err
 	}
-	after, err := db.integer("select total_changes()")
+	after, err := db.Integer("select total_changes()")
 	return after > before+1, err
 }
 
@@ -58,14 +59,14 @@ type separator struct {
 }
 
 // replaceSeparators makes the next separators prefixes of their pages' current first terms, and advances after.
-func replaceSeparators(db *writeConn, search string, after *separator) (more bool, err error) {
+func replaceSeparators(db *dbfile.Conn, search string, after *separator) (more bool, err error) {
 	shadow := func(suffix string) string { return search[:len(search)-1] + suffix + `"` }
 	type replacement struct {
 		separator
 		first []byte
 	}
 	var stale []replacement
-	err = db.query("select segid, term, (select block from "+shadow("_data")+" where id = (segid << 37) + (pgno >> 1)) from "+shadow("_idx")+
+	err = db.Query("select segid, term, (select block from "+shadow("_data")+" where id = (segid << 37) + (pgno >> 1)) from "+shadow("_idx")+
 		" where (segid, term) > (?, ?) and length(term) > 0 order by segid, term limit ?", func(row *sqlite.Stmt) error {
 		*after, more = separator{row.Column(0).Int(), bytes.Clone(row.Column(1).Bytes())}, true
 		first, err := firstTerm(row.Column(2).Bytes())
@@ -77,7 +78,7 @@ func replaceSeparators(db *writeConn, search string, after *separator) (more boo
 	for i := 0; i < len(stale) && err == nil; i++ {
 		s := &stale[i]
 		if s.first == nil {
-			err = db.exec("delete from "+shadow("_idx")+" where segid = ? and term = ?", s.segment, s.term)
+			err = db.Exec("delete from "+shadow("_idx")+" where segid = ? and term = ?", s.segment, s.term)
 			continue
 		}
 		// The shortest prefix that exceeds the old separator also exceeds the terms of earlier pages.
@@ -85,7 +86,7 @@ func replaceSeparators(db *writeConn, search string, after *separator) (more boo
 		for n < len(s.first) && bytes.HasPrefix(s.term, s.first[:n]) {
 			n++
 		}
-		err = db.exec("update "+shadow("_idx")+" set term = ? where segid = ? and term = ?", s.first[:n], s.segment, s.term)
+		err = db.Exec("update "+shadow("_idx")+" set term = ? where segid = ? and term = ?", s.first[:n], s.segment, s.term)
 	}
 	return more, err
 }

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"fmt"
@@ -28,7 +28,7 @@ type setter struct {
 }
 
 // compileRules adds the columns and rules of a view that has rules.
-func (p *plan) compileRules(v *resource.View) error {
+func (p *Plan) compileRules(v *resource.View) error {
 	p.initial = make([]any, p.builtins)
 	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
 		c := v.Columns[name]
@@ -36,7 +36,7 @@ func (p *plan) compileRules(v *resource.View) error {
 		if err != nil {
 			return fmt.Errorf("columns.%s.initial: %w", name, err)
 		}
-		p.columns = append(p.columns, Column{name, c.Type})
+		p.Columns = append(p.Columns, Column{name, c.Type})
 		p.initial = append(p.initial, initial)
 	}
 	p.initial = append(p.initial, nil) // _error
@@ -51,7 +51,7 @@ func (p *plan) compileRules(v *resource.View) error {
 	return nil
 }
 
-func (p *plan) compileRule(r *resource.ViewRule, field string) (compiled *rule, err error) {
+func (p *Plan) compileRule(r *resource.ViewRule, field string) (compiled *rule, err error) {
 	compiled = &rule{types: toBytes(r.Types), create: r.Create, delete: r.Delete}
 	compiled.where, err = p.add(ruleLanguage().Condition, field+".where", field+".where", r.Where)
 	if err != nil {
@@ -72,7 +72,7 @@ func (p *plan) compileRule(r *resource.ViewRule, field string) (compiled *rule, 
 }
 
 // rulesFor returns the rules that list the type of an event.
-func (m *mapper) rulesFor(r *record) []*rule {
+func (m *Mapper) rulesFor(r *Record) []*rule {
 	found, known := m.rulesByType[string(r.Type)]
 	if known {
 		return found
@@ -88,13 +88,13 @@ func (m *mapper) rulesFor(r *record) []*rule {
 
 // applyRules sets c to the effect of the first rule that matches an event. It reports false if no rule lists the event's
 // type. Otherwise, the event is a source even if it has no effect, because it may gain one when an earlier event is removed.
-func (m *mapper) applyRules(c *change, r *record) bool {
+func (m *Mapper) applyRules(c *Change, r *Record) bool {
 	candidates := m.rulesFor(r)
 	if len(candidates) == 0 {
 		return false
 	}
 	m.setEvent(r)
-	exists := m.readRow(c.key)
+	exists := m.readRow(c.Key)
 	m.scope.SetRow(&m.before)
 	for _, candidate := range candidates {
 		if !exists && !candidate.create {
@@ -118,8 +118,8 @@ func (m *mapper) applyRules(c *change, r *record) bool {
 
 // failRow sets c to the effect of an event whose rule is unknown. It may have changed any column, so the error stays until
 // the row is deleted. Without a row, the event counts as skipped.
-func (m *mapper) failRow(c *change, name string, err error) {
-	if !m.readRow(c.key) {
+func (m *Mapper) failRow(c *Change, name string, err error) {
+	if !m.readRow(c.Key) {
 		m.Unmatched++
 		return
 	}
@@ -127,7 +127,7 @@ func (m *mapper) failRow(c *change, name string, err error) {
 }
 
 // matches evaluates the condition of a rule.
-func (m *mapper) matches(r *rule) (bool, error) {
+func (m *Mapper) matches(r *rule) (bool, error) {
 	if r.where == nil {
 		return true, nil
 	}
@@ -135,8 +135,8 @@ func (m *mapper) matches(r *rule) (bool, error) {
 }
 
 // setColumns sets c to the row that results from a rule. All expressions read the row from before the event.
-func (m *mapper) setColumns(c *change, r *rule) {
-	row := m.copyRow(c.key)
+func (m *Mapper) setColumns(c *Change, r *rule) {
+	row := m.copyRow(c.Key)
 	problems := maps.Clone(m.before.problems)
 	for _, x := range r.set {
 		m.before.readFailed = false
@@ -154,7 +154,7 @@ func (m *mapper) setColumns(c *change, r *rule) {
 }
 
 // evalSetter returns the stored form of a column's new value.
-func (m *mapper) evalSetter(x setter) (any, error) {
+func (m *Mapper) evalSetter(x setter) (any, error) {
 	value, err := m.eval(x.expression)
 	if err != nil {
 		return nil, err
@@ -163,6 +163,6 @@ func (m *mapper) evalSetter(x setter) (any, error) {
 		return nil, fmt.Errorf("%s reads a field that is missing at revision %d; test for it with has()",
 			x.Field(), m.view.Revision)
 	}
-	m.bytes += len(value.Text)
-	return convert(value, m.columns[x.column].Type)
+	m.Bytes += len(value.Text)
+	return convert(value, m.Columns[x.column].Type)
 }

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"slices"
@@ -6,29 +6,29 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// mayStoreInt64 reports whether a column has no type, and may receive a 64-bit integer of a state.
-func (p *plan) mayStoreInt64(column int) bool {
+// MayStoreInt64 reports whether a column has no type, and may receive a 64-bit integer of a state.
+func (p *Plan) MayStoreInt64(column int) bool {
 	x := p.valueOf(column)
 	return x != nil && x.mayStoreInt64
 }
 
-// hasInt64 reports whether such a column has held one, and whether it has held only numbers.
-func (p *plan) hasInt64(column int) (has, onlyNumbers bool) {
+// HasInt64 reports whether such a column has held one, and whether it has held only numbers.
+func (p *Plan) HasInt64(column int) (has, onlyNumbers bool) {
 	x := p.valueOf(column)
 	has = x != nil && x.hasInt64.Load()
 	return has, has && !x.hasText.Load()
 }
 
 // valueOf returns the expression of a column in a view with states, or nil if the column is built in.
-func (p *plan) valueOf(column int) *expression {
+func (p *Plan) valueOf(column int) *expression {
 	if i := column - p.builtins; 0 <= i && i < len(p.values) {
 		return p.values[i]
 	}
 	return nil
 }
 
-// int64Columns returns the names of those columns that have held such an integer, and of those that have held text.
-func (p *plan) int64Columns() (names, withText []string) {
+// Int64Columns returns the names of those columns that have held such an integer, and of those that have held text.
+func (p *Plan) Int64Columns() (names, withText []string) {
 	for _, x := range p.values {
 		if x.hasInt64.Load() {
 			names = append(names, x.name)
@@ -40,8 +40,8 @@ func (p *plan) int64Columns() (names, withText []string) {
 	return names, withText
 }
 
-// restoreInt64Columns restores what Int64Columns has returned.
-func (p *plan) restoreInt64Columns(names, withText []string) {
+// RestoreInt64Columns restores what Int64Columns has returned.
+func (p *Plan) RestoreInt64Columns(names, withText []string) {
 	for _, x := range p.values {
 		x.hasInt64.Store(slices.Contains(names, x.name))
 		x.hasText.Store(slices.Contains(withText, x.name))
@@ -50,7 +50,7 @@ func (p *plan) restoreInt64Columns(names, withText []string) {
 
 // convertResult is like convert, but records that a column without a type has a 64-bit integer of a state. It stores a
 // uint64 as text if that is too large for SQLite.
-func (m *mapper) convertResult(x *expression, value filter.Result, columnType string) (any, error) {
+func (m *Mapper) convertResult(x *expression, value filter.Result, columnType string) (any, error) {
 	stored, err := convert(value, columnType)
 	if _, isText := stored.(string); isText && x.mayStoreInt64 {
 		x.hasText.Store(true)

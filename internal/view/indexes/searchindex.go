@@ -1,4 +1,4 @@
-package view
+package indexes
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -17,92 +19,92 @@ const tokenizerOption = "tokenize = " + sqlite.Tokenizer
 // searchIndex implements tableIndex for the full-text table. A build fills a second one, and then renames it.
 type searchIndex struct {
 	columns      []string
-	tableColumns []Column // those of the indexed table
+	tableColumns []rowmap.Column // those of the indexed table
 }
 
-// isSearch reports whether an index is a full-text index.
-func isSearch(x tableIndex) bool {
+// IsSearch reports whether an index is a full-text index.
+func IsSearch(x Index) bool {
 	_, is := x.(searchIndex)
 	return is
 }
 
 func (x searchIndex) id() string { return "search " + sqlite.QuoteList(x.columns) }
 
-func (x searchIndex) source(n tableNames) string { return n.rows }
+func (x searchIndex) Source(n Names) string { return n.Rows }
 
 func (x searchIndex) sortKey() []string { return []string{"rowid"} }
 
-// isStored returns false for an index that an earlier release built with SQLite's own tokenizer.
-func (x searchIndex) isStored(db *writeConn, n tableNames) (bool, error) {
+// IsStored returns false for an index that an earlier release built with SQLite's own tokenizer.
+func (x searchIndex) IsStored(db *dbfile.Conn, n Names) (bool, error) {
 	const sql = "select instr(sql, ?) from sqlite_schema where name = ?"
-	at, err := db.integer(sql, tokenizerOption, sqlite.Unquote(n.search))
+	at, err := db.Integer(sql, tokenizerOption, sqlite.Unquote(n.Search))
 	return at > 0, err
 }
 
-func (x searchIndex) create(db *writeConn, n tableNames) error {
-	return db.raw().Exec(x.declare(n.search) + copyToSearch(n.rows, n.search, x.columns) + ";" + x.triggers(n))
+func (x searchIndex) Create(db *dbfile.Conn, n Names) error {
+	return db.Raw().Exec(x.declare(n.Search) + copyToSearch(n.Rows, n.Search, x.columns) + ";" + x.triggers(n))
 }
 
 // declare returns the statements that create an empty full-text table with a quoted name.
 func (x searchIndex) declare(search string) string {
-	return markTokenizer + ";" + CreateSearch(search, x.columns) + ";" +
+	return dbfile.MarkTokenizer + ";" + CreateSearch(search, x.columns) + ";" +
 		"insert into " + search + " (" + search + ", rank) values ('secure-delete', 1);"
 }
 
 // triggers returns the statements that create the table's triggers. They only list the changed rows, and updateSearch
 // indexes them together, because FTS5 writes a segment for each statement that a trigger runs.
-func (x searchIndex) triggers(n tableNames) string {
+func (x searchIndex) triggers(n Names) string {
 	var differs []string
 	for _, c := range x.columns {
 		differs = append(differs, fmt.Sprintf("old.%[1]s is not new.%[1]s collate binary", sqlite.Quote(c)))
 	}
 	trigger := func(operation, when, row string) string {
 		return fmt.Sprintf("create trigger %s after %s on %s when %s begin insert into %s values (%s.rowid); end;",
-			internalName(n.id, " "+operation), operation, n.rows, when, internalName(n.id, " unindexed"), row)
+			InternalName(n.ID, " "+operation), operation, n.Rows, when, InternalName(n.ID, " unindexed"), row)
 	}
 	return trigger("insert", "1", "new") + trigger("update", strings.Join(differs, " or "), "new") +
 		trigger("delete", "1", "old")
 }
 
-func (x searchIndex) drop(db *writeConn, n tableNames, dropObject dropFunc) error {
-	if err := dropTriggers(db, n.id); err != nil {
+func (x searchIndex) Drop(db *dbfile.Conn, n Names, dropObject DropFunc) error {
+	if err := dropTriggers(db, n.ID); err != nil {
 		return err
 	}
-	return dropObject("table", n.search)
+	return dropObject("table", n.Search)
 }
 
 // createHidden also creates the table of rows that an earlier release expects.
-func (x searchIndex) createHidden(db *writeConn, hidden int64) error {
-	return db.raw().Exec(x.declare(hiddenSearch(hidden)) + CreateTable(internalName(hidden, ""), x.tableColumns))
+func (x searchIndex) createHidden(db *dbfile.Conn, hidden int64) error {
+	return db.Raw().Exec(x.declare(hiddenSearch(hidden)) + rowmap.CreateTable(InternalName(hidden, ""), x.tableColumns))
 }
 
-func (x searchIndex) adopt(db *writeConn, n tableNames, hidden int64) error {
-	return db.raw().Exec("alter table " + hiddenSearch(hidden) + " rename to " + n.search + ";" + x.triggers(n))
+func (x searchIndex) adopt(db *dbfile.Conn, n Names, hidden int64) error {
+	return db.Raw().Exec("alter table " + hiddenSearch(hidden) + " rename to " + n.Search + ";" + x.triggers(n))
 }
 
-func (x searchIndex) openHidden(db *writeConn, n tableNames, hidden int64) (indexWriter, error) {
-	changed := internalName(hidden, " unindexed")
-	return searchWriter{db: db, columns: x.columns, rows: n.rows, search: hiddenSearch(hidden), changed: changed}, nil
+func (x searchIndex) openHidden(db *dbfile.Conn, n Names, hidden int64) (indexWriter, error) {
+	changed := InternalName(hidden, " unindexed")
+	return searchWriter{db: db, columns: x.columns, rows: n.Rows, search: hiddenSearch(hidden), changed: changed}, nil
 }
 
 // hiddenSearch returns the quoted name of the full-text table of a hidden table.
-func hiddenSearch(hidden int64) string { return internalName(hidden, resource.SearchSuffix) }
+func hiddenSearch(hidden int64) string { return InternalName(hidden, resource.SearchSuffix) }
 
-// updateSearch brings the full-text index of some columns up to date with the rows that the transaction has changed.
-func updateSearch(db *writeConn, n tableNames, columns []string) error {
+// UpdateSearch brings the full-text index of some columns up to date with the rows that the transaction has changed.
+func UpdateSearch(db *dbfile.Conn, n Names, columns []string) error {
 	if len(columns) == 0 {
 		return nil
 	}
-	w := searchWriter{db: db, columns: columns, rows: n.rows, search: n.search, changed: internalName(n.id, " unindexed")}
+	w := searchWriter{db: db, columns: columns, rows: n.Rows, search: n.Search, changed: InternalName(n.ID, " unindexed")}
 	if err := w.update(); err != nil {
 		return err
 	}
-	return db.exec("delete from " + w.changed)
+	return db.Exec("delete from " + w.changed)
 }
 
 // searchWriter implements indexWriter for a searchIndex.
 type searchWriter struct {
-	db      *writeConn
+	db      *dbfile.Conn
 	columns []string
 	// These are the quoted names of the view's table, the full-text table and the triggers' list.
 	rows, search, changed string
@@ -112,7 +114,7 @@ func (w searchWriter) add(rowids []int64) (n int, err error) {
 	measure := "select total(octet_length(" + strings.Join(sqlite.QuoteEach(w.columns), ")) + total(octet_length(") + "))" +
 		" from " + w.rows + " where rowid = ?"
 	for total := int64(0); n < len(rowids) && total < searchStepBytes; n++ {
-		bytes, err := w.db.integer(measure, rowids[n])
+		bytes, err := w.db.Integer(measure, rowids[n])
 		if err != nil {
 			return 0, err
 		}
@@ -120,15 +122,15 @@ func (w searchWriter) add(rowids []int64) (n int, err error) {
 	}
 	indexed := sqlite.Quote(sqlite.Unquote(w.search) + "_docsize")
 	isMissing := " where rowid between ? and ? and rowid not in (select id from " + indexed + ")"
-	return n, w.db.exec(copyToSearch(w.rows, w.search, w.columns)+isMissing, rowids[0], rowids[n-1])
+	return n, w.db.Exec(copyToSearch(w.rows, w.search, w.columns)+isMissing, rowids[0], rowids[n-1])
 }
 
 func (w searchWriter) update() error {
 	isChanged := " where rowid in (select id from " + w.changed + ")"
-	if err := w.db.exec("delete from " + w.search + isChanged); err != nil {
+	if err := w.db.Exec("delete from " + w.search + isChanged); err != nil {
 		return err
 	}
-	return w.db.exec(copyToSearch(w.rows, w.search, w.columns) + isChanged)
+	return w.db.Exec(copyToSearch(w.rows, w.search, w.columns) + isChanged)
 }
 
 // CreateSearch returns the statement that creates an empty full-text table with a quoted name.

@@ -1,4 +1,4 @@
-package view
+package dbfile
 
 import (
 	"context"
@@ -24,42 +24,42 @@ type rawFile struct{ *os.File }
 
 func (f rawFile) SyncData() error { return f.Sync() }
 
-// adoptPages clears and checksums the pages that an earlier release has written. Queries and writes continue meanwhile,
+// AdoptPages clears and checksums the pages that an earlier release has written. Queries and writes continue meanwhile,
 // but no wipe completes.
-func (f *file) adoptPages(ctx context.Context, logger *slog.Logger) {
+func (f *File) AdoptPages(ctx context.Context, logger *slog.Logger) {
 	if f.pages.Pending() == 0 {
 		return
 	}
-	logger.Info("adding checksums to the file of the views", "file", f.path, "pages", f.pages.Pending())
+	logger.Info("adding checksums to the file of the views", "file", f.Path, "pages", f.pages.Pending())
 	backoff := retry.Backoff{Min: time.Second, Max: time.Minute}
 	for f.pages.Pending() > 0 {
 		if ctx.Err() != nil {
 			return
 		}
 		if err := f.pages.Adopt(f.raw, adoptedPages); err != nil {
-			logger.Error("cannot add checksums to the file of the views; retrying", "file", f.path, "error", err)
+			logger.Error("cannot add checksums to the file of the views; retrying", "file", f.Path, "error", err)
 			_ = backoff.Wait(ctx)
 		}
 	}
-	logger.Info("added checksums to the file of the views", "file", f.path)
+	logger.Info("added checksums to the file of the views", "file", f.Path)
 }
 
-// hasPendingPages reports whether adoptPages has yet to clear some pages.
-func (f *file) hasPendingPages() bool { return f.pages.Pending() > 0 }
+// HasPendingPages reports whether adoptPages has yet to clear some pages.
+func (f *File) HasPendingPages() bool { return f.pages.Pending() > 0 }
 
-// reportUnusable logs why a file is being replaced. Corruption also becomes a problem.
-func (d *directory) reportUnusable(path string, cause error) {
-	d.logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", cause)
+// ReportUnusable logs why a file is being replaced. Corruption also becomes a problem.
+func (d *Dir) ReportUnusable(path string, cause error) {
+	d.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", cause)
 	if errors.Is(cause, sqlite.ErrCorrupt) {
 		d.corruption.Store(&health.Problem{
-			Code: health.ViewCorrupt, Subject: d.node, Since: time.Now(),
+			Code: health.ViewCorrupt, Subject: d.Node, Since: time.Now(),
 			Cause: "the file of the views was discarded, and a rebuild from the log was started: " + cause.Error(),
 		})
 	}
 }
 
-// healthCheck returns the corruption that was found recently.
-func (d *directory) healthCheck() []health.Problem {
+// HealthCheck returns the corruption that was found recently.
+func (d *Dir) HealthCheck() []health.Problem {
 	if p := d.corruption.Load(); p != nil && time.Since(p.Since) < corruptionReportTime {
 		return []health.Problem{*p}
 	}

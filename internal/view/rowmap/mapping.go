@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"encoding/json"
@@ -22,41 +22,41 @@ const (
 	valueOverhead = 32
 )
 
-// record is an event that was read from the log.
-type record struct {
-	encoded []byte
+// Record is an event that was read from the log.
+type Record struct {
+	Encoded []byte
 	eventwire.View
 }
 
-// isTombstone reports whether the event deletes its stream's rows. A stream without a key cannot be deleted.
-func (r *record) isTombstone() bool { return string(r.Type) == event.Tombstone && len(r.Key) > 0 }
+// IsTombstone reports whether the event deletes its stream's rows. A stream without a key cannot be deleted.
+func (r *Record) IsTombstone() bool { return string(r.Type) == event.Tombstone && len(r.Key) > 0 }
 
-// change is the effect of one event on its stream's rows.
-type change struct {
-	key       string
-	offset    uint64
-	recorded  int64
-	tombstone bool
-	// clear deletes the stream's rows first. purge also deletes their history, and is not the effect of an event.
-	clear, purge bool
-	// rows holds the rows to write. Each has one value for each of plan.columns.
-	rows [][]any
-	// missing has a 1 for each of plan.values that leaves its column unchanged, or is empty if none does.
-	missing string
+// Change is the effect of one event on its stream's rows.
+type Change struct {
+	Key       string
+	Offset    uint64
+	Recorded  int64
+	Tombstone bool
+	// Clear deletes the stream's rows first. purge also deletes their history, and is not the effect of an event.
+	Clear, Purge bool
+	// Rows holds the rows to write. Each has one value for each of plan.columns.
+	Rows [][]any
+	// Missing has a 1 for each of plan.values that leaves its column unchanged, or is empty if none does.
+	Missing string
 }
 
-// time returns the stored form of the change's recorded time.
-func (c *change) time() string { return sqlite.Timestamp(time.Unix(0, c.recorded)) }
+// Time returns the stored form of the change's recorded time.
+func (c *Change) Time() string { return sqlite.Timestamp(time.Unix(0, c.Recorded)) }
 
-// sets reports whether the change writes one of Plan.OwnColumns, as opposed to leaving it unchanged.
-func (c *change) sets(column int) bool { return c.missing == "" || c.missing[column] == 0 }
+// Sets reports whether the change writes one of Plan.OwnColumns, as opposed to leaving it unchanged.
+func (c *Change) Sets(column int) bool { return c.Missing == "" || c.Missing[column] == 0 }
 
-// mapper computes the changes of events. It is not safe for concurrent use.
-type mapper struct {
-	*plan
-	observations
-	bytes     int  // the memory of all rows so far
-	hasErrors bool // some row has an error
+// Mapper computes the changes of events. It is not safe for concurrent use.
+type Mapper struct {
+	*Plan
+	Observations
+	Bytes     int  // the memory of all rows so far
+	HasErrors bool // some row has an error
 
 	scope   filter.Scope
 	view    eventwire.View
@@ -69,24 +69,24 @@ type mapper struct {
 	rulesByType map[string][]*rule
 }
 
-func newMapper(p *plan) *mapper {
-	m := &mapper{plan: p, observations: observations{Fields: make([]presence, len(p.expressions))}, toJSON: p.schemas.DataAsJSON}
-	if p.folds() {
+func NewMapper(p *Plan) *Mapper {
+	m := &Mapper{Plan: p, Observations: Observations{Fields: make([]presence, len(p.expressions))}, toJSON: p.schemas.DataAsJSON}
+	if p.Folds() {
 		m.rows = map[string][]any{}
 		m.rulesByType = map[string][]*rule{}
 	}
 	return m
 }
 
-// mapEvent returns the change of an event in a view without states. It reports false if the event has no effect,
+// MapEvent returns the change of an event in a view without states. It reports false if the event has no effect,
 // whichever other events are removed.
-func (m *mapper) mapEvent(r *record) (c change, ok bool) {
-	c = change{key: string(r.Key), offset: r.Offset, recorded: r.Recorded, tombstone: r.isTombstone()}
-	if c.tombstone {
+func (m *Mapper) MapEvent(r *Record) (c Change, ok bool) {
+	c = Change{Key: string(r.Key), Offset: r.Offset, Recorded: r.Recorded, Tombstone: r.IsTombstone()}
+	if c.Tombstone {
 		m.deleteRow(&c)
 		return c, true
 	}
-	if m.captured {
+	if m.Captured {
 		ok = m.applyCaptured(&c, r)
 		return c, ok
 	}
@@ -106,11 +106,11 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 		return c, false
 	}
 	m.fill(&c)
-	return c, c.clear || len(c.rows) > 0
+	return c, c.Clear || len(c.Rows) > 0
 }
 
 // passesWhere reports whether the current event matches where, and counts it if that fails.
-func (m *mapper) passesWhere() bool {
+func (m *Mapper) passesWhere() bool {
 	if m.where == nil {
 		return true
 	}
@@ -122,10 +122,10 @@ func (m *mapper) passesWhere() bool {
 }
 
 // setEvent makes expressions read the newest form of an event.
-func (m *mapper) setEvent(r *record) {
+func (m *Mapper) setEvent(r *Record) {
 	m.view = r.View
 	m.view.JSON = m.toJSON
-	_, m.failure = m.schemas.Latest(r.encoded, &m.view)
+	_, m.failure = m.schemas.Latest(r.Encoded, &m.view)
 	m.view.JSON = m.toJSON
 	m.scope.Set(&m.view, nil)
 	if m.isUnknownVersion(&r.View) && m.isUnknownVersion(&m.view) {
@@ -133,8 +133,8 @@ func (m *mapper) setEvent(r *record) {
 	}
 }
 
-// mapState sets c to the rows of the state after an event, or of the failure to compute that state.
-func (m *mapper) mapState(c *change, r *record, state *event.State, failure error) {
+// MapState sets c to the rows of the state after an event, or of the failure to compute that state.
+func (m *Mapper) MapState(c *Change, r *Record, state *event.State, failure error) {
 	data := []byte{}
 	if failure == nil && state.Data != nil {
 		data = state.Data
@@ -145,22 +145,22 @@ func (m *mapper) mapState(c *change, r *record, state *event.State, failure erro
 }
 
 // fill sets the rows of the current event or state.
-func (m *mapper) fill(c *change) {
+func (m *Mapper) fill(c *Change) {
 	var problems map[string]string
 	if m.delete != nil && !m.deletesItems {
 		deletes, err := m.isTrue(m.delete)
 		if deletes {
-			c.clear = !m.perEvent
+			c.Clear = !m.PerEvent
 			return
 		}
 		problems = m.delete.report(nil, err)
 	}
 	if m.split == nil {
-		c.rows = [][]any{m.row(c, problems, nil)}
+		c.Rows = [][]any{m.row(c, problems, nil)}
 		return
 	}
 	list, err := m.eval(m.split)
-	c.clear = m.withState || list.Kind != filter.None || err != nil
+	c.Clear = m.WithState || list.Kind != filter.None || err != nil
 	if err == nil && list.Kind > filter.Null && (list.Kind != filter.JSON || list.IsObject()) {
 		err = errors.New("the value is not a list")
 	}
@@ -168,13 +168,13 @@ func (m *mapper) fill(c *change) {
 		err = m.fillItems(c, list, problems)
 	}
 	if err != nil { // one row stands for the list
-		row := m.builtinValues(c.key, int64(0))
+		row := m.builtinValues(c.Key, int64(0))
 		row[len(row)-1] = m.errorValue(m.split.report(problems, err))
-		c.rows = [][]any{row}
+		c.Rows = [][]any{row}
 	}
 }
 
-func (m *mapper) fillItems(c *change, list filter.Result, shared map[string]string) error {
+func (m *Mapper) fillItems(c *Change, list filter.Result, shared map[string]string) error {
 	for index := range m.split.Items(&m.scope, list) {
 		if index == maxItems {
 			return fmt.Errorf("the list has more than %d items, which is a fixed limit", maxItems)
@@ -187,27 +187,27 @@ func (m *mapper) fillItems(c *change, list filter.Result, shared map[string]stri
 			}
 			problems = m.delete.report(problems, err)
 		}
-		c.rows = append(c.rows, m.row(c, problems, int64(index)))
+		c.Rows = append(c.Rows, m.row(c, problems, int64(index)))
 	}
 	return nil
 }
 
 // builtinValues returns a row that has only its built-in columns set. index is nil unless the view is split.
-func (m *mapper) builtinValues(key string, index any) []any {
-	row := make([]any, len(m.columns))
+func (m *Mapper) builtinValues(key string, index any) []any {
+	row := make([]any, len(m.Columns))
 	row[0], row[1], row[2] = key, m.view.Revision, sqlite.Timestamp(time.Unix(0, m.view.Recorded))
-	if m.perEvent {
+	if m.PerEvent {
 		row[3], row[4] = string(m.view.Type), m.view.Offset
 	} else if index != nil {
 		row[3] = index
 	}
-	m.bytes += len(key) + valueOverhead*len(row)
+	m.Bytes += len(key) + valueOverhead*len(row)
 	return row
 }
 
 // row computes one row. problems holds the errors that the row has already.
-func (m *mapper) row(c *change, problems map[string]string, index any) []any {
-	row := m.builtinValues(c.key, index)
+func (m *Mapper) row(c *Change, problems map[string]string, index any) []any {
+	row := m.builtinValues(c.Key, index)
 	unchanged := m.unchanged()
 	hasRow := m.merges() && m.describesRow()
 	var missing []byte
@@ -219,9 +219,9 @@ func (m *mapper) row(c *change, problems map[string]string, index any) []any {
 			value, err = filter.Result{}, nil
 		}
 		if err == nil {
-			row[m.builtins+i], err = m.convertResult(x, value, m.columns[m.builtins+i].Type)
+			row[m.builtins+i], err = m.convertResult(x, value, m.Columns[m.builtins+i].Type)
 		}
-		m.bytes += len(value.Text)
+		m.Bytes += len(value.Text)
 		problems = x.report(problems, err)
 		if err == nil && value.Kind == filter.None && m.merges() && !isProvided {
 			if missing == nil {
@@ -230,12 +230,12 @@ func (m *mapper) row(c *change, problems map[string]string, index any) []any {
 			missing[i] = 1
 		}
 	}
-	c.missing, row[len(row)-1] = string(missing), m.errorValue(problems)
+	c.Missing, row[len(row)-1] = string(missing), m.errorValue(problems)
 	return row
 }
 
 // unchanged returns the names in data.unchanged.
-func (m *mapper) unchanged() []string {
+func (m *Mapper) unchanged() []string {
 	if !m.merges() || m.failure != nil || !m.scope.DataContains(`"unchanged"`) {
 		return nil
 	}
@@ -244,12 +244,12 @@ func (m *mapper) unchanged() []string {
 }
 
 // errorValue returns the value of the column _error.
-func (m *mapper) errorValue(problems map[string]string) any {
+func (m *Mapper) errorValue(problems map[string]string) any {
 	if len(problems) == 0 {
 		return nil
 	}
 	encoded, _ := json.Marshal(problems) // cannot fail for strings
-	m.hasErrors, m.bytes = true, m.bytes+len(encoded)
+	m.HasErrors, m.Bytes = true, m.Bytes+len(encoded)
 	return string(encoded)
 }
 
@@ -273,7 +273,7 @@ func withProblem(problems map[string]string, name string, err error) map[string]
 	return problems
 }
 
-func (m *mapper) eval(x *expression) (filter.Result, error) {
+func (m *Mapper) eval(x *expression) (filter.Result, error) {
 	if m.failure != nil {
 		return filter.Result{}, m.failure
 	}
@@ -287,7 +287,7 @@ func (m *mapper) eval(x *expression) (filter.Result, error) {
 }
 
 // isTrue evaluates a condition. As in a subscription, one that reads a missing field is false.
-func (m *mapper) isTrue(x *expression) (bool, error) {
+func (m *Mapper) isTrue(x *expression) (bool, error) {
 	value, err := m.eval(x)
 	if err == nil && value.Kind > filter.Bool {
 		err = errors.New("the value is not a boolean")

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"bytes"
@@ -23,25 +23,25 @@ var errUnchanged = errors.New("an update omitted a large value that the view doe
 	"set REPLICA IDENTITY FULL on the table, and run `gesta sources resync`")
 
 // compileCaptured adds the columns of a captured table, followed by the view's own.
-func (p *plan) compileCaptured(v *resource.View, l *layout) error {
-	p.captured = true
+func (p *Plan) compileCaptured(v *resource.View, l *Layout) error {
+	p.Captured = true
 	own := *v
 	own.Columns = maps.Clone(v.Columns)
 	maps.DeleteFunc(own.Columns, func(_ string, c resource.ViewColumn) bool { return c.Value == "" })
 	for i, name := range l.namesIn(&own) {
-		p.source = l.Columns
-		p.columns = append(p.columns, Column{name, l.Columns[i].Type})
+		p.Source = l.Columns
+		p.Columns = append(p.Columns, Column{name, l.Columns[i].Type})
 	}
-	p.dates = make([]atomic.Int32, len(p.source))
+	p.dates = make([]atomic.Int32, len(p.Source))
 	err := p.compileExpressions(&own)
-	p.initial = make([]any, len(p.columns)+1)
+	p.initial = make([]any, len(p.Columns)+1)
 	return err
 }
 
-// needsCapturedRow reports whether the change of an event in a captured view may depend on its stream's row.
-func needsCapturedRow(r *record) bool {
+// NeedsCapturedRow reports whether the change of an event in a captured view may depend on its stream's row.
+func NeedsCapturedRow(r *Record) bool {
 	if hasAfter(r.Type) {
-		return bytes.Contains(r.encoded, []byte(`"unchanged"`))
+		return bytes.Contains(r.Encoded, []byte(`"unchanged"`))
 	}
 	return string(r.Type) != tabledef.RowDeleted
 }
@@ -55,8 +55,8 @@ type capturedRow struct {
 }
 
 // applyCaptured sets c to the effect of an event on a captured view. It reports false if there is none.
-func (m *mapper) applyCaptured(c *change, r *record) bool {
-	if m.source == nil || string(r.Type) == tabledef.TableTruncated { // the source deletes each row
+func (m *Mapper) applyCaptured(c *Change, r *Record) bool {
+	if m.Source == nil || string(r.Type) == tabledef.TableTruncated { // the source deletes each row
 		return false
 	}
 	if string(r.Type) == tabledef.RowDeleted {
@@ -64,7 +64,7 @@ func (m *mapper) applyCaptured(c *change, r *record) bool {
 		return true
 	}
 	m.setEvent(r)
-	exists := m.readRow(c.key)
+	exists := m.readRow(c.Key)
 	data := maps.Collect(m.scope.Payload().Members())
 	switch {
 	case string(r.Type) == tabledef.ChangeRefused:
@@ -72,7 +72,7 @@ func (m *mapper) applyCaptured(c *change, r *record) bool {
 	case !hasAfter(r.Type):
 		m.keepRow(c, withProblem(nil, missedChange, errNoRow(r)))
 	case m.failure != nil || !data["after"].IsObject(): // the previous row may not be loaded
-		m.writeRow(c, m.builtinValues(c.key, nil), withProblem(nil, missedChange, cmp.Or(m.failure, errNoRow(r))))
+		m.writeRow(c, m.builtinValues(c.Key, nil), withProblem(nil, missedChange, cmp.Or(m.failure, errNoRow(r))))
 	default:
 		_, missed := m.before.problems[missedChange]
 		m.replaceRow(c, data, m.complete(data, exists && !missed))
@@ -81,21 +81,21 @@ func (m *mapper) applyCaptured(c *change, r *record) bool {
 }
 
 // errNoRow returns the error for an event that a source cannot have written.
-func errNoRow(r *record) error {
+func errNoRow(r *Record) error {
 	return fmt.Errorf("the event at revision %d does not describe a row; only the source may append to the topic", r.Revision)
 }
 
 // complete returns the row that the data of an event describes. isCurrent is set if m.before has the row's previous values.
-func (m *mapper) complete(data map[string]filter.Result, isCurrent bool) (row capturedRow) {
+func (m *Mapper) complete(data map[string]filter.Result, isCurrent bool) (row capturedRow) {
 	after := maps.Collect(data["after"].Members())
 	unchanged := namesOf(data["unchanged"])
-	for i := range m.source {
-		then := m.source[i].at(m.view.Offset)
+	for i := range m.Source {
+		then := m.Source[i].at(m.view.Offset)
 		value, present := after[then.Name]
 		switch {
 		case then.Name == "":
 			value = filter.JSONResult([]byte(then.Initial))
-		case present && value.Kind == filter.Null && m.source[i].Kind == tabledef.JSON && m.hasColumnText(then.Name):
+		case present && value.Kind == filter.Null && m.Source[i].Kind == tabledef.JSON && m.hasColumnText(then.Name):
 			value = filter.Result{Kind: filter.JSON, Text: "null"}
 		case present:
 		case !slices.Contains(unchanged, then.Name):
@@ -104,7 +104,7 @@ func (m *mapper) complete(data map[string]filter.Result, isCurrent bool) (row ca
 			value = m.previousValue(m.builtins+i, isCurrent)
 		}
 		if value.Kind == filter.None {
-			row.unknown = append(row.unknown, m.source[i].Name)
+			row.unknown = append(row.unknown, m.Source[i].Name)
 		}
 		row.values = append(row.values, value)
 	}
@@ -112,23 +112,23 @@ func (m *mapper) complete(data map[string]filter.Result, isCurrent bool) (row ca
 }
 
 // previousValue returns the value of a column in m.before. It has the kind None if it is unknown.
-func (m *mapper) previousValue(column int, isCurrent bool) filter.Result {
-	_, failed := m.before.problems[m.columns[column].Name]
+func (m *Mapper) previousValue(column int, isCurrent bool) filter.Result {
+	_, failed := m.before.problems[m.Columns[column].Name]
 	if !isCurrent || failed {
 		return filter.Result{}
 	}
-	return resultOf(m.before.values[column], m.columns[column].Type)
+	return resultOf(m.before.values[column], m.Columns[column].Type)
 }
 
 // hasColumnText reports whether the event has the text of a column, which tells the JSON document null from NULL.
-func (m *mapper) hasColumnText(name string) bool {
+func (m *Mapper) hasColumnText(name string) bool {
 	entry, _ := columnText().Eval(&m.scope) // the event was decoded before
 	var texts map[string]json.RawMessage
 	return entry.Text != "" && json.Unmarshal([]byte(entry.Text), &texts) == nil && texts[name] != nil
 }
 
 // replaceRow sets c to a completed row, or deletes the row if it does not match where.
-func (m *mapper) replaceRow(c *change, data map[string]filter.Result, from capturedRow) {
+func (m *Mapper) replaceRow(c *Change, data map[string]filter.Result, from capturedRow) {
 	if len(m.expressions) > 0 {
 		m.scope.SetData(m.completedData(data, from))
 	}
@@ -139,20 +139,20 @@ func (m *mapper) replaceRow(c *change, data map[string]filter.Result, from captu
 		m.deleteRow(c)
 		return
 	}
-	row := m.builtinValues(c.key, nil)
+	row := m.builtinValues(c.Key, nil)
 	for i, value := range from.values {
 		column := m.builtins + i
-		stored, err := convertCaptured(value, &m.source[i])
+		stored, err := convertCaptured(value, &m.Source[i])
 		if text, isText := stored.(string); isText {
 			m.observeDates(i, text)
 		}
 		row[column] = stored
-		problems = withProblem(problems, m.columns[column].Name, err)
-		m.bytes += len(value.Text)
+		problems = withProblem(problems, m.Columns[column].Name, err)
+		m.Bytes += len(value.Text)
 	}
 	for i, x := range m.values {
-		column := m.builtins + len(m.source) + i
-		stored, err := m.evalAddition(x, m.columns[column].Type, from.unknown)
+		column := m.builtins + len(m.Source) + i
+		stored, err := m.evalAddition(x, m.Columns[column].Type, from.unknown)
 		row[column] = stored
 		problems = x.report(problems, err)
 	}
@@ -160,7 +160,7 @@ func (m *mapper) replaceRow(c *change, data map[string]filter.Result, from captu
 }
 
 // evalAddition returns the stored value of a column that the view adds to the table's.
-func (m *mapper) evalAddition(x *expression, columnType string, unknown []string) (any, error) {
+func (m *Mapper) evalAddition(x *expression, columnType string, unknown []string) (any, error) {
 	if x.readsAny(unknown) {
 		return nil, errUnchanged
 	}
@@ -168,18 +168,18 @@ func (m *mapper) evalAddition(x *expression, columnType string, unknown []string
 	if err != nil {
 		return nil, err
 	}
-	m.bytes += len(value.Text)
+	m.Bytes += len(value.Text)
 	return convert(value, columnType)
 }
 
 // completedData returns the data of an event, with a completed row as after.
-func (m *mapper) completedData(data map[string]filter.Result, row capturedRow) []byte {
+func (m *Mapper) completedData(data map[string]filter.Result, row capturedRow) []byte {
 	doc := []byte(`{"after":{`)
 	for i, value := range row.values {
 		if i > 0 {
 			doc = append(doc, ',')
 		}
-		doc = appendMember(doc, m.source[i].Name, value)
+		doc = appendMember(doc, m.Source[i].Name, value)
 	}
 	doc = append(doc, '}')
 	for _, name := range slices.Sorted(maps.Keys(data)) {

@@ -1,4 +1,4 @@
-package view
+package indexes
 
 import (
 	"encoding/json"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -22,16 +24,16 @@ type treeIndex struct {
 	versioned bool // the columns of validity follow the terms
 
 	ofHistory    bool
-	tableColumns []Column // those of the indexed table
+	tableColumns []rowmap.Column // those of the indexed table
 }
 
 // trees returns the built-in indexes of the table's rows or of their history, followed by the configured ones.
-func (t indexedTable) trees(configured [][]string, ofHistory bool) []treeIndex {
-	prefix, key, tableColumns := " ", t.primaryKey, t.columns
+func (t Table) trees(configured [][]string, ofHistory bool) []treeIndex {
+	prefix, key, tableColumns := " ", t.PrimaryKey, t.Columns
 	if ofHistory {
-		prefix, key, tableColumns = " history ", []string{"key"}, t.historyColumns
+		prefix, key, tableColumns = " history ", []string{"key"}, t.HistoryColumns
 	}
-	name := func(suffix string) string { return internalName(t.id, prefix+suffix) }
+	name := func(suffix string) string { return InternalName(t.ID, prefix+suffix) }
 	all := []treeIndex{
 		{name: name("key"), terms: sqlite.QuoteEach(key), unique: !ofHistory, versioned: ofHistory},
 		{name: name("errors"), terms: []string{"key"}, condition: "_error is not null", versioned: ofHistory},
@@ -40,7 +42,7 @@ func (t indexedTable) trees(configured [][]string, ofHistory bool) []treeIndex {
 	for _, entries := range configured {
 		x := treeIndex{name: name("(" + strings.Join(entries, ", ") + ")"), versioned: ofHistory}
 		for _, entry := range entries {
-			column, collate := indexedColumn(t.columns, entry)
+			column, collate := rowmap.IndexedColumn(t.Columns, entry)
 			x.terms = append(x.terms, sqlite.Quote(column)+collate)
 		}
 		all = append(all, x)
@@ -74,11 +76,11 @@ func (x treeIndex) where() string {
 
 func (x treeIndex) id() string { return x.name }
 
-func (x treeIndex) source(n tableNames) string {
+func (x treeIndex) Source(n Names) string {
 	if x.ofHistory {
-		return n.history
+		return n.History
 	}
-	return n.rows
+	return n.Rows
 }
 
 func (x treeIndex) sortKey() []string {
@@ -89,36 +91,36 @@ func (x treeIndex) sortKey() []string {
 	return append(key, "rowid")
 }
 
-func (x treeIndex) isStored(db *writeConn, _ tableNames) (bool, error) {
-	columns, err := db.integer("select count(*) from pragma_index_info(?)", sqlite.Unquote(x.name))
+func (x treeIndex) IsStored(db *dbfile.Conn, _ Names) (bool, error) {
+	columns, err := db.Integer("select count(*) from pragma_index_info(?)", sqlite.Unquote(x.name))
 	return columns > 0, err
 }
 
-func (x treeIndex) create(db *writeConn, n tableNames) error {
-	return db.raw().Exec(x.statement(x.source(n)))
+func (x treeIndex) Create(db *dbfile.Conn, n Names) error {
+	return db.Raw().Exec(x.statement(x.Source(n)))
 }
 
-func (x treeIndex) drop(_ *writeConn, _ tableNames, dropObject dropFunc) error {
+func (x treeIndex) Drop(_ *dbfile.Conn, _ Names, dropObject DropFunc) error {
 	return dropObject("index", x.name)
 }
 
-func (x treeIndex) createHidden(db *writeConn, hidden int64) error {
-	rows := internalName(hidden, "")
-	x.name = internalName(hidden, " entries")
-	return db.raw().Exec(CreateTable(rows, x.tableColumns) + ";" + x.statement(rows))
+func (x treeIndex) createHidden(db *dbfile.Conn, hidden int64) error {
+	rows := InternalName(hidden, "")
+	x.name = InternalName(hidden, " entries")
+	return db.Raw().Exec(rowmap.CreateTable(rows, x.tableColumns) + ";" + x.statement(rows))
 }
 
-func (x treeIndex) adopt(db *writeConn, n tableNames, hidden int64) error {
-	entries, source := internalName(hidden, " entries"), x.source(n)
-	return db.raw().MoveIndex(sqlite.Unquote(entries), sqlite.Unquote(x.name), sqlite.Unquote(source), x.statement(source))
+func (x treeIndex) adopt(db *dbfile.Conn, n Names, hidden int64) error {
+	entries, source := InternalName(hidden, " entries"), x.Source(n)
+	return db.Raw().MoveIndex(sqlite.Unquote(entries), sqlite.Unquote(x.name), sqlite.Unquote(source), x.statement(source))
 }
 
-func (x treeIndex) openHidden(db *writeConn, n tableNames, hidden int64) (indexWriter, error) {
-	tree, err := db.raw().Tree(sqlite.Unquote(internalName(hidden, " entries")))
+func (x treeIndex) openHidden(db *dbfile.Conn, n Names, hidden int64) (indexWriter, error) {
+	tree, err := db.Raw().Tree(sqlite.Unquote(InternalName(hidden, " entries")))
 	if err != nil {
 		return nil, err
 	}
-	w := &treeWriter{treeIndex: x, db: db, rows: x.source(n), changed: internalName(hidden, " unindexed")}
+	w := &treeWriter{treeIndex: x, db: db, rows: x.Source(n), changed: InternalName(hidden, " unindexed")}
 	w.entries, w.columns, err = tree.Entries()
 	return w, err
 }
@@ -126,7 +128,7 @@ func (x treeIndex) openHidden(db *writeConn, n tableNames, hidden int64) (indexW
 // treeWriter implements indexWriter for a treeIndex.
 type treeWriter struct {
 	treeIndex
-	db *writeConn
+	db *dbfile.Conn
 	// These are the quoted names of the indexed table, the imposter table and the triggers' list.
 	rows, entries, changed string
 	columns                []string // those of entries
@@ -138,7 +140,7 @@ func (w *treeWriter) insert(rowids string, args ...any) error {
 	terms := strings.Join(key[:len(key)-1], ", ")
 	const sql = `insert or ignore into %s select %s, "@id"
 		from (%s) cross join %s as "@row" not indexed on "@row".rowid = "@id"%s`
-	return w.db.exec(fmt.Sprintf(sql, w.entries, terms, rowids, w.rows, w.where()), args...)
+	return w.db.Exec(fmt.Sprintf(sql, w.entries, terms, rowids, w.rows, w.where()), args...)
 }
 
 func (w *treeWriter) add(rowids []int64) (int, error) {
@@ -150,11 +152,11 @@ func (w *treeWriter) update() error {
 	// Each entry takes a statement, because IN would not match one with a NULL.
 	remove := "delete from " + w.entries + " where " + strings.Join(w.columns, " is ? and ") + " is ?"
 	entry := make([]any, len(w.columns))
-	err := w.db.raw().Query("select * from "+w.changed, func(row *sqlite.Stmt) error {
+	err := w.db.Raw().Query("select * from "+w.changed, func(row *sqlite.Stmt) error {
 		for i := range entry {
 			entry[i] = row.Column(i).Any()
 		}
-		return w.db.exec(remove, entry...)
+		return w.db.Exec(remove, entry...)
 	})
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package view
+package indexes
 
 import (
 	"maps"
@@ -19,41 +19,41 @@ const (
 	maxDrift = 1.25
 )
 
-// indexCounts has, by the name of an index, the number of its entries, followed by the typical number of entries that
+// Counts has, by the name of an index, the number of its entries, followed by the typical number of entries that
 // share each prefix of its columns.
-type indexCounts map[string][]int64
+type Counts map[string][]int64
 
-// rows returns the number of rows in the table.
-func (c indexCounts) rows() (rows int64) {
+// Rows returns the number of rows in the table.
+func (c Counts) Rows() (rows int64) {
 	for _, counts := range c {
 		rows = max(rows, counts[0])
 	}
 	return rows
 }
 
-// resembles reports whether the counts are so close to others that saving them is not worthwhile.
-func (c indexCounts) resembles(other indexCounts) bool {
+// Resembles reports whether the counts are so close to others that saving them is not worthwhile.
+func (c Counts) Resembles(other Counts) bool {
 	isClose := func(a, b int64) bool { return float64(max(a, b)) <= maxDrift*float64(min(a, b)) }
 	return maps.EqualFunc(c, other, func(a, b []int64) bool { return slices.EqualFunc(a, b, isClose) })
 }
 
-// covers reports whether there are counts for all b-trees among some indexes.
-func (c indexCounts) covers(all []tableIndex) bool {
-	return !slices.ContainsFunc(all, func(x tableIndex) bool {
+// Covers reports whether there are counts for all b-trees among some indexes.
+func (c Counts) Covers(all []Index) bool {
+	return !slices.ContainsFunc(all, func(x Index) bool {
 		tree, isTree := x.(treeIndex)
 		return isTree && c[sqlite.Unquote(tree.name)] == nil
 	})
 }
 
-// countIndexes counts the b-trees among the indexes of a table.
-func countIndexes(conn *sqlite.Conn, n tableNames, all []tableIndex) (indexCounts, error) {
-	c := indexCounts{}
+// Count counts the b-trees among the indexes of a table.
+func Count(conn *sqlite.Conn, n Names, all []Index) (Counts, error) {
+	c := Counts{}
 	for _, x := range all {
 		tree, isTree := x.(treeIndex)
 		if !isTree {
 			continue
 		}
-		counts, err := countIndex(conn, tree.source(n), tree)
+		counts, err := countIndex(conn, tree.Source(n), tree)
 		if err != nil {
 			return nil, err
 		}

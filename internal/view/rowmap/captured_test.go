@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"fmt"
@@ -20,14 +20,14 @@ func (storedEvents) DataAsJSON(*eventwire.View) []byte                         {
 
 // A rebuild reads every earlier event under the newest definition, and a history shows the results.
 func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
-	version := func(offset uint64, columns ...tabledef.Column) tableVersion {
+	version := func(offset uint64, columns ...tabledef.Column) TableVersion {
 		for i := range columns {
 			columns[i].Type.Kind = tabledef.Text
 		}
-		return tableVersion{Table: &tabledef.Table{Key: []string{"id"}, Columns: columns}, offset: offset}
+		return TableVersion{Table: &tabledef.Table{Key: []string{"id"}, Columns: columns}, Offset: offset}
 	}
 	type column = tabledef.Column
-	l, err := layoutOf([]tableVersion{
+	l, err := LayoutOf([]TableVersion{
 		version(1, column{ID: 1, Name: "a"}, column{ID: 2, Name: "b"}, column{ID: 3, Name: "c"}),
 		version(10, column{ID: 1, Name: "b"}, column{ID: 2, Name: "a"}, column{ID: 4, Name: "d", Initial: `"new"`}),
 		version(20, column{ID: 1, Name: "b"}, column{ID: 2, Name: "a"}, column{ID: 4, Name: "Key"}, column{ID: 5, Name: "c"}),
@@ -36,14 +36,14 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	spec := resource.View{Captured: true, Columns: map[string]resource.ViewColumn{"both": {Value: "data.after.b + data.after.Key"}}}
-	p, err := compile(&spec, l, storedEvents{})
+	p, err := Compile(&spec, l, storedEvents{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := fmt.Sprint(p.columns[p.builtins:]); got != "[{b text} {a text} {Key_ text} {c text} {both } {_error text}]" {
+	if got := fmt.Sprint(p.Columns[p.builtins:]); got != "[{b text} {a text} {Key_ text} {c text} {both } {_error text}]" {
 		t.Errorf("got the columns %s", got)
 	}
-	m := newMapper(p)
+	m := NewMapper(p)
 	for _, c := range []struct {
 		offset          uint64
 		typ, data, want string
@@ -58,12 +58,12 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		{24, "Patched", `{}`, "[8 6 7 9 87]", true},
 	} {
 		e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: c.typ, Data: []byte(c.data)})
-		r := &record{encoded: eventwire.AppendRecorded(nil, e, c.offset, c.offset, []byte("t"), []byte("1"), 0)}
-		if err := eventwire.ViewRecorded(r.encoded, &r.View); err != nil {
+		r := &Record{Encoded: eventwire.AppendRecorded(nil, e, c.offset, c.offset, []byte("t"), []byte("1"), 0)}
+		if err := eventwire.ViewRecorded(r.Encoded, &r.View); err != nil {
 			t.Fatal(err)
 		}
-		change, _ := m.mapEvent(r)
-		row := change.rows[0]
+		change, _ := m.MapEvent(r)
+		row := change.Rows[0]
 		last := len(row) - 1
 		if got := fmt.Sprint(row[p.builtins:last]); got != c.want || (row[last] != nil) != c.fails {
 			t.Errorf("offset %d: got %s with the error %v, want %s", c.offset, got, row[last], c.want)
@@ -74,20 +74,20 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 // A write or a restart before the end of the scan must not hide the dates that an earlier release has stored.
 func TestDatesStayUnknownUntilScanned(t *testing.T) {
 	day := tabledef.Column{ID: 1, Name: "day", Type: tabledef.Type{Kind: tabledef.Date}}
-	l, err := layoutOf([]tableVersion{{Table: &tabledef.Table{Key: []string{"day"}, Columns: []tabledef.Column{day}}}})
+	l, err := LayoutOf([]TableVersion{{Table: &tabledef.Table{Key: []string{"day"}, Columns: []tabledef.Column{day}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var stored []typing.Dates
 	for start := range 2 {
-		p, err := compile(&resource.View{Captured: true}, l, storedEvents{})
+		p, err := Compile(&resource.View{Captured: true}, l, storedEvents{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.restoreDates(stored)
+		p.RestoreDates(stored)
 		p.observeDates(0, "infinity")
-		stored = p.heldDates()
-		if !p.needsDateScan() || !slices.Equal(stored, []typing.Dates{typing.UnknownDates}) {
+		stored = p.HeldDates()
+		if !p.NeedsDateScan() || !slices.Equal(stored, []typing.Dates{typing.UnknownDates}) {
 			t.Errorf("start %d: got the dates %v, want unknown ones and a pending scan", start, stored)
 		}
 	}

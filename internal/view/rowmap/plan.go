@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"errors"
@@ -15,19 +15,19 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// plan is a compiled view. It is safe for concurrent use, and its exported fields never change.
-type plan struct {
+// Plan is a compiled view. It is safe for concurrent use, and its exported fields never change.
+type Plan struct {
 	// These fields repeat those of the resource.
-	topic                         string
-	withState, perEvent, captured bool
-	// columns lists the built-in columns, then those of a captured table, then the view's own, then _error.
-	columns []Column
-	// source lists the columns of the captured table.
-	source []sourceColumn
-	// ofCapturedTable is set if the expressions evidently read the row events of a captured table.
-	ofCapturedTable bool
-	// mayUseInt64Text is set if an expression may depend on the text of a 64-bit integer in a state.
-	mayUseInt64Text bool
+	Topic                         string
+	WithState, PerEvent, Captured bool
+	// Columns lists the built-in columns, then those of a captured table, then the view's own, then _error.
+	Columns []Column
+	// Source lists the columns of the captured table.
+	Source []sourceColumn
+	// OfCapturedTable is set if the expressions evidently read the row events of a captured table.
+	OfCapturedTable bool
+	// MayUseInt64Text is set if an expression may depend on the text of a 64-bit integer in a state.
+	MayUseInt64Text bool
 
 	schemas       event.SchemaView
 	types         [][]byte
@@ -93,14 +93,14 @@ var (
 	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
 )
 
-// compile compiles a view. l is nil unless the view is captured and the columns of its table are known.
-func compile(v *resource.View, l *layout, schemas event.SchemaView) (p *plan, err error) {
-	p = &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
+// Compile compiles a view. l is nil unless the view is captured and the columns of its table are known.
+func Compile(v *resource.View, l *Layout, schemas event.SchemaView) (p *Plan, err error) {
+	p = &Plan{Topic: v.Topic, WithState: v.WithState, PerEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
 	p.eventVersions = v.EventVersions
 	for _, name := range v.BuiltinColumns() {
-		p.columns = append(p.columns, Column{name, builtinTypes[name]})
+		p.Columns = append(p.Columns, Column{name, builtinTypes[name]})
 	}
-	p.builtins = len(p.columns)
+	p.builtins = len(p.Columns)
 	switch {
 	case len(v.Rules) > 0:
 		err = p.compileRules(v)
@@ -109,14 +109,14 @@ func compile(v *resource.View, l *layout, schemas event.SchemaView) (p *plan, er
 	default:
 		err = p.compileExpressions(v)
 	}
-	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
-	p.ofCapturedTable = p.readsRowEvents()
-	p.mayUseInt64Text = slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.MayUseInt64Text() })
+	p.Columns = append(p.Columns, Column{resource.ErrorColumn, "text"})
+	p.OfCapturedTable = p.readsRowEvents()
+	p.MayUseInt64Text = slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.MayUseInt64Text() })
 	return p, err
 }
 
 // compileExpressions adds the columns and conditions of a view without rules.
-func (p *plan) compileExpressions(v *resource.View) (err error) {
+func (p *Plan) compileExpressions(v *resource.View) (err error) {
 	whole := languages()[[2]bool{v.WithState, false}]
 	row := languages()[[2]bool{v.WithState, v.Split != ""}]
 	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
@@ -130,7 +130,7 @@ func (p *plan) compileExpressions(v *resource.View) (err error) {
 		}
 		x.mayStoreInt64 = v.WithState && c.Type == "" && x.MayReturnInt64()
 		p.values = append(p.values, x)
-		p.columns = append(p.columns, Column{name, c.Type})
+		p.Columns = append(p.Columns, Column{name, c.Type})
 	}
 	if p.where, err = p.add(whole.Condition, "where", "where", v.Where); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (p *plan) compileExpressions(v *resource.View) (err error) {
 type compiler func(text, field string) (*filter.Value, error)
 
 // add compiles an expression and adds it to p.expressions. It returns nil if the text is empty.
-func (p *plan) add(as compiler, name, field string, text resource.Expression) (*expression, error) {
+func (p *Plan) add(as compiler, name, field string, text resource.Expression) (*expression, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -164,9 +164,9 @@ func (p *plan) add(as compiler, name, field string, text resource.Expression) (*
 }
 
 // indexColumns makes the columns so far accessible by name.
-func (p *plan) indexColumns() {
+func (p *Plan) indexColumns() {
 	p.columnIndex = map[string]int{}
-	for i, c := range p.columns {
+	for i, c := range p.Columns {
 		p.columnIndex[c.Name] = i
 		p.columnNames = append(p.columnNames, c.Name)
 	}
@@ -180,21 +180,21 @@ func toBytes(names []string) (all [][]byte) {
 }
 
 // merges reports whether an event updates some columns of its stream's row, as opposed to replacing or adding rows.
-func (p *plan) merges() bool { return !p.withState && !p.perEvent && p.split == nil && !p.folds() }
+func (p *Plan) merges() bool { return !p.WithState && !p.PerEvent && p.split == nil && !p.Folds() }
 
-// primaryKey returns the columns that identify a row.
-func (p *plan) primaryKey() []string {
+// PrimaryKey returns the columns that identify a row.
+func (p *Plan) PrimaryKey() []string {
 	switch {
 	case p.split != nil:
 		return []string{"key", "item_index"}
-	case p.perEvent:
+	case p.PerEvent:
 		return []string{"key", "offset"}
 	}
 	return []string{"key"}
 }
 
 // isUnknownVersion reports whether an event has a higher version than the expressions are written for.
-func (p *plan) isUnknownVersion(e *eventwire.View) bool {
+func (p *Plan) isUnknownVersion(e *eventwire.View) bool {
 	if p.eventVersions == nil {
 		return false
 	}
@@ -206,35 +206,35 @@ func (p *plan) isUnknownVersion(e *eventwire.View) bool {
 	return isLimited && version > highest
 }
 
-// folds reports whether rows depend on their previous values.
-func (p *plan) folds() bool { return p.rules != nil || p.captured }
+// Folds reports whether rows depend on their previous values.
+func (p *Plan) Folds() bool { return p.rules != nil || p.Captured }
 
-// hasRules reports whether the view has rules.
-func (p *plan) hasRules() bool { return p.rules != nil }
+// HasRules reports whether the view has rules.
+func (p *Plan) HasRules() bool { return p.rules != nil }
 
-// isSplit reports whether a stream has a row for each item of a list.
-func (p *plan) isSplit() bool { return p.split != nil }
+// IsSplit reports whether a stream has a row for each item of a list.
+func (p *Plan) IsSplit() bool { return p.split != nil }
 
-// capturedColumns returns the columns that have the values of Source, with their names in the view.
-func (p *plan) capturedColumns() []Column { return p.columns[p.builtins:][:len(p.source)] }
+// CapturedColumns returns the columns that have the values of Source, with their names in the view.
+func (p *Plan) CapturedColumns() []Column { return p.Columns[p.builtins:][:len(p.Source)] }
 
-// ownColumns returns the columns that the view's definition declares.
-func (p *plan) ownColumns() []Column { return p.columns[p.builtins+len(p.source) : len(p.columns)-1] }
+// OwnColumns returns the columns that the view's definition declares.
+func (p *Plan) OwnColumns() []Column { return p.Columns[p.builtins+len(p.Source) : len(p.Columns)-1] }
 
-// parsesTimes reports whether an expression converts text to a time.
-func (p *plan) parsesTimes() bool {
+// ParsesTimes reports whether an expression converts text to a time.
+func (p *Plan) ParsesTimes() bool {
 	return slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.ParsesTimes() })
 }
 
-// isUntyped reports whether the definition of the view has a column, and declares no type for it.
-func (p *plan) isUntyped(column int) bool {
-	return p.builtins <= column && column < len(p.columns) && p.columns[column].Type == ""
+// IsUntyped reports whether the definition of the view has a column, and declares no type for it.
+func (p *Plan) IsUntyped(column int) bool {
+	return p.builtins <= column && column < len(p.Columns) && p.Columns[column].Type == ""
 }
 
-// dependsOn reports whether a column of the captured table selects the rows, or determines a column that is read.
-func (p *plan) dependsOn(captured string, reads func(column string) bool) bool {
-	for i := range p.source {
-		if p.source[i].Name == captured && reads(p.columns[p.builtins+i].Name) {
+// DependsOn reports whether a column of the captured table selects the rows, or determines a column that is read.
+func (p *Plan) DependsOn(captured string, reads func(column string) bool) bool {
+	for i := range p.Source {
+		if p.Source[i].Name == captured && reads(p.Columns[p.builtins+i].Name) {
 			return true
 		}
 	}

@@ -1,4 +1,4 @@
-package view
+package dbfile
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 // VACUUM, that needs no disk space and blocks the writer only briefly. Unlike auto_vacuum, it works in every existing file,
 // and adds no pointer maps, which the page layer would mistake for b-tree pages.
 
-// releaseSpace returns the free pages of the file to the file system, if that supports holes.
-func (f *file) releaseSpace(ctx context.Context) error {
+// ReleaseSpace returns the free pages of the file to the file system, if that supports holes.
+func (f *File) ReleaseSpace(ctx context.Context) error {
 	err := f.pages.Release(ctx, f.raw, func(offset, length int64) error {
 		return vfs.PunchHole(f.raw.File, offset, length)
 	})

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"fmt"
@@ -17,8 +17,8 @@ import (
 // outdated no later than it applies the events after it, and becomes an ordinary rebuild. The first table of a view is a
 // placeholder, which only reads the definitions and never serves.
 
-// layout describes the newest columns of a captured table, and where earlier events have their values.
-type layout struct {
+// Layout describes the newest columns of a captured table, and where earlier events have their values.
+type Layout struct {
 	// Offset is that of the newest definition that the layout reflects.
 	Offset  uint64         `json:"offset"`
 	Columns []sourceColumn `json:"columns"`
@@ -31,9 +31,9 @@ type layout struct {
 	// Caveat describes why the rows may differ from the table's, or is empty.
 	Caveat string `json:"caveat,omitempty"`
 	// Origins lists the columns that were added later, or whose type has changed.
-	Origins []columnOrigin `json:"origins,omitempty"`
+	Origins []ColumnOrigin `json:"origins,omitempty"`
 	// Takeovers lists the changes of the source's name, newest first.
-	Takeovers []takeover `json:"takeovers,omitempty"`
+	Takeovers []Takeover `json:"takeovers,omitempty"`
 }
 
 // sourceColumn is a column of a captured table.
@@ -42,19 +42,19 @@ type sourceColumn struct {
 	Kind tabledef.Kind `json:"kind"`
 	Type string        `json:"type"` // in the view
 	// Earlier lists the column's renamings and its addition, newest first.
-	Earlier []columnChange `json:"earlier,omitempty"`
+	Earlier []ColumnChange `json:"earlier,omitempty"`
 }
 
-// columnChange describes a column in the events before an offset.
-type columnChange struct {
+// ColumnChange describes a column in the events before an offset.
+type ColumnChange struct {
 	Offset uint64 `json:"offset"`
 	// Name is empty if the column did not exist. The rows then have the JSON value Initial, or NULL if that is empty too.
 	Name    string `json:"name,omitempty"`
 	Initial string `json:"initial,omitempty"`
 }
 
-// equal reports whether two layouts, which may be nil, produce the same rows.
-func (l *layout) equal(other *layout) bool {
+// Equal reports whether two layouts, which may be nil, produce the same rows.
+func (l *Layout) Equal(other *Layout) bool {
 	if l == nil || other == nil {
 		return l == other
 	}
@@ -64,8 +64,8 @@ func (l *layout) equal(other *layout) bool {
 }
 
 // at returns the column's name in the event at an offset or, if it did not exist then, its initial value.
-func (c *sourceColumn) at(offset uint64) columnChange {
-	found := columnChange{Name: c.Name}
+func (c *sourceColumn) at(offset uint64) ColumnChange {
+	found := ColumnChange{Name: c.Name}
 	for _, earlier := range c.Earlier {
 		if offset < earlier.Offset {
 			found = earlier
@@ -74,8 +74,8 @@ func (c *sourceColumn) at(offset uint64) columnChange {
 	return found
 }
 
-// expand adds the columns of the captured table to a view, without values, and adapts its indexes. l may be nil.
-func (l *layout) expand(v *resource.View) {
+// Expand adds the columns of the captured table to a view, without values, and adapts its indexes. l may be nil.
+func (l *Layout) Expand(v *resource.View) {
 	columns := map[string]resource.ViewColumn{}
 	maps.Copy(columns, v.Columns)
 	names := l.namesIn(v)
@@ -102,7 +102,7 @@ func (l *layout) expand(v *resource.View) {
 }
 
 // namesIn returns the names that the columns have in a view. l may be nil.
-func (l *layout) namesIn(v *resource.View) []string {
+func (l *Layout) namesIn(v *resource.View) []string {
 	if l == nil {
 		return nil
 	}
@@ -113,15 +113,15 @@ func (l *layout) namesIn(v *resource.View) []string {
 	return v.CapturedNames(names)
 }
 
-// tableVersion is a definition, with the offset and the recorded time of its event.
-type tableVersion struct {
+// TableVersion is a definition, with the offset and the recorded time of its event.
+type TableVersion struct {
 	*tabledef.Table
-	offset   uint64
-	recorded int64
+	Offset   uint64
+	Recorded int64
 }
 
-// layoutOf returns the layout that results from the definitions of a table, oldest first.
-func layoutOf(versions []tableVersion) (*layout, error) {
+// LayoutOf returns the layout that results from the definitions of a table, oldest first.
+func LayoutOf(versions []TableVersion) (*Layout, error) {
 	tables := make([]*tabledef.Table, len(versions))
 	for i, v := range versions {
 		tables[i] = v.Table
@@ -130,7 +130,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 		return nil, err
 	}
 	newest := versions[len(versions)-1]
-	l := &layout{Offset: newest.offset, Source: newest.Source, Engine: newest.Engine, Key: newest.Key}
+	l := &Layout{Offset: newest.Offset, Source: newest.Source, Engine: newest.Engine, Key: newest.Key}
 	l.Origins = originsOf(versions)
 	l.Takeovers = takeoversOf(versions)
 	if newest.Dropped {
@@ -154,15 +154,15 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 }
 
 // changesOf traces a column of the newest definition back through the earlier ones.
-func changesOf(c tabledef.Column, versions []tableVersion) (changes []columnChange) {
+func changesOf(c tabledef.Column, versions []TableVersion) (changes []ColumnChange) {
 	for i := len(versions) - 1; i > 0; i-- {
 		before := versions[i-1].Columns
 		at := slices.IndexFunc(before, func(other tabledef.Column) bool { return other.ID == c.ID })
 		if at < 0 {
-			return append(changes, columnChange{Offset: versions[i].offset, Initial: c.Initial})
+			return append(changes, ColumnChange{Offset: versions[i].Offset, Initial: c.Initial})
 		}
 		if before[at].Name != c.Name {
-			changes = append(changes, columnChange{Offset: versions[i].offset, Name: before[at].Name})
+			changes = append(changes, ColumnChange{Offset: versions[i].Offset, Name: before[at].Name})
 		}
 		c = before[at]
 	}
@@ -179,8 +179,8 @@ var capturedTypes = map[tabledef.Kind]string{
 	tabledef.Date: "text", tabledef.Time: "text", tabledef.Duration: "text", tabledef.Other: "text",
 }
 
-// columnOrigin is the definition that added a column to an existing table, or last changed its type.
-type columnOrigin struct {
+// ColumnOrigin is the definition that added a column to an existing table, or last changed its type.
+type ColumnOrigin struct {
 	Name    string `json:"name"`
 	Offset  uint64 `json:"offset"`
 	Time    int64  `json:"time"`
@@ -188,13 +188,13 @@ type columnOrigin struct {
 }
 
 // originsOf returns the origins of those columns of the newest definition that the oldest lacks in that form.
-func originsOf(versions []tableVersion) (origins []columnOrigin) {
+func originsOf(versions []TableVersion) (origins []ColumnOrigin) {
 	for _, c := range versions[len(versions)-1].Columns {
 		for i := len(versions) - 1; i > 0; i-- {
 			before := versions[i-1].Columns
 			at := slices.IndexFunc(before, func(other tabledef.Column) bool { return other.ID == c.ID })
 			if at < 0 || before[at].Type.Kind != c.Type.Kind || before[at].Type.Native != c.Type.Native {
-				origins = append(origins, columnOrigin{c.Name, versions[i].offset, versions[i].recorded, at >= 0})
+				origins = append(origins, ColumnOrigin{c.Name, versions[i].Offset, versions[i].Recorded, at >= 0})
 				break
 			}
 		}
@@ -202,24 +202,24 @@ func originsOf(versions []tableVersion) (origins []columnOrigin) {
 	return origins
 }
 
-// takeover is the definition with which a table's source has replaced one of another name.
-type takeover struct {
+// Takeover is the definition with which a table's source has replaced one of another name.
+type Takeover struct {
 	Source string `json:"source"`
 	Offset uint64 `json:"offset"`
 	Time   int64  `json:"time"`
 }
 
-func takeoversOf(versions []tableVersion) (all []takeover) {
+func takeoversOf(versions []TableVersion) (all []Takeover) {
 	for i := len(versions) - 1; i > 0; i-- {
 		if versions[i].Source != versions[i-1].Source {
-			all = append(all, takeover{versions[i].Source, versions[i].offset, versions[i].recorded})
+			all = append(all, Takeover{versions[i].Source, versions[i].Offset, versions[i].Recorded})
 		}
 	}
 	return all
 }
 
-func (l *layout) sourceType(column int, c coverage.Collation) *typing.SourceType {
-	if l.lacksSourceTypes() {
+func (l *Layout) SourceType(column int, c coverage.Collation) *typing.SourceType {
+	if l.LacksSourceTypes() {
 		return nil
 	}
 	t := typing.SourceTypeOf(l.Engine, &l.Types[column], c.Nondeterministic)
@@ -232,8 +232,8 @@ func (l *layout) sourceType(column int, c coverage.Collation) *typing.SourceType
 	return t
 }
 
-// lacksSourceTypes reports whether an earlier release has stored the layout, which may be nil.
-func (l *layout) lacksSourceTypes() bool { return l != nil && len(l.Types) != len(l.Columns) }
+// LacksSourceTypes reports whether an earlier release has stored the layout, which may be nil.
+func (l *Layout) LacksSourceTypes() bool { return l != nil && len(l.Types) != len(l.Columns) }
 
 // paddedSuffix follows the name of a column in an index that ignores its trailing spaces. It becomes part of the index's
 // name, so after a rollback, an earlier release replaces the index like any other that the view does not declare.
@@ -241,7 +241,7 @@ const paddedSuffix = " collate " + typing.PaddedCollation
 
 // indexes returns a view's declared indexes, followed by one on the table's key unless one of them starts with it. That is
 // not unique, because a snapshot may have yet to delete a row. names is the result of namesIn, and l may be nil.
-func (l *layout) indexes(declared [][]string, names []string) [][]string {
+func (l *Layout) indexes(declared [][]string, names []string) [][]string {
 	if l == nil {
 		return declared
 	}
@@ -259,7 +259,7 @@ func (l *layout) indexes(declared [][]string, names []string) [][]string {
 	for i, index := range all {
 		all[i] = slices.Clone(index)
 		for j, name := range index {
-			if column := slices.Index(names, name); column >= 0 && l.sourceType(column, coverage.Collation{}).IsPadded() {
+			if column := slices.Index(names, name); column >= 0 && l.SourceType(column, coverage.Collation{}).IsPadded() {
 				all[i][j] += paddedSuffix
 			}
 		}
@@ -267,8 +267,8 @@ func (l *layout) indexes(declared [][]string, names []string) [][]string {
 	return all
 }
 
-// indexedColumn splits an entry of an index of an expanded view into a column's name and a COLLATE clause.
-func indexedColumn(columns []Column, entry string) (name, collate string) {
+// IndexedColumn splits an entry of an index of an expanded view into a column's name and a COLLATE clause.
+func IndexedColumn(columns []Column, entry string) (name, collate string) {
 	if slices.ContainsFunc(columns, func(c Column) bool { return c.Name == entry }) {
 		return entry, ""
 	}

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"fmt"
@@ -57,7 +57,7 @@ func (r *rowReferences) readsOnlyColumns() bool {
 }
 
 // readsRowEvents reports whether the view is evidently one of a captured table.
-func (p *plan) readsRowEvents() bool {
+func (p *Plan) readsRowEvents() bool {
 	isPart := func(r filter.Reference) bool {
 		return len(r.Members) > 0 && (r.Members[0] == "after" || r.Members[0] == "before")
 	}
@@ -67,7 +67,7 @@ func (p *plan) readsRowEvents() bool {
 }
 
 // describesRow reports whether the current event has a whole row, apart from its unchanged columns.
-func (m *mapper) describesRow() bool {
+func (m *Mapper) describesRow() bool {
 	if !hasAfter(m.view.Type) || m.failure != nil {
 		return false
 	}
@@ -92,7 +92,7 @@ func errRefused(data map[string]filter.Result) error {
 }
 
 // mayList reports whether the view's types include that of a refused change. A change of an unknown type has a row.
-func (m *mapper) mayList(refusedType string) bool {
+func (m *Mapper) mayList(refusedType string) bool {
 	return slices.ContainsFunc(m.types, func(listed []byte) bool {
 		return string(listed) == refusedType || (refusedType == "" && hasAfter(listed))
 	})
@@ -100,7 +100,7 @@ func (m *mapper) mayList(refusedType string) bool {
 
 // applyRefusal sets c to the effect of a refusal on a view that is not captured. It reports false unless the event stands for
 // a change of a captured row that the view may include.
-func (m *mapper) applyRefusal(c *change, r *record) bool {
+func (m *Mapper) applyRefusal(c *Change, r *Record) bool {
 	m.setEvent(r)
 	data := maps.Collect(m.scope.Payload().Members())
 	_, hasPlace := data["place"]
@@ -126,10 +126,10 @@ func (m *mapper) applyRefusal(c *change, r *record) bool {
 		for _, x := range m.values {
 			problems = x.report(problems, refusal)
 		}
-		row := m.builtinValues(c.key, nil)
+		row := m.builtinValues(c.Key, nil)
 		row[len(row)-1] = m.errorValue(problems)
-		c.rows = [][]any{row}
-		c.missing = strings.Repeat("\x01", len(m.values))
+		c.Rows = [][]any{row}
+		c.Missing = strings.Repeat("\x01", len(m.values))
 	default:
 		m.failure = refusal
 		m.fill(c)

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"encoding/json"
@@ -16,16 +16,16 @@ import (
 // depend on where batches end.
 
 // needsRow reports whether the change of an event may depend on its stream's row.
-func (m *mapper) needsRow(r *record) bool {
-	if m.captured {
-		return needsCapturedRow(r)
+func (m *Mapper) needsRow(r *Record) bool {
+	if m.Captured {
+		return NeedsCapturedRow(r)
 	}
 	return len(m.rulesFor(r)) > 0 || string(r.Type) == tabledef.ChangeRefused
 }
 
-// neededRows returns the keys of the rows that the changes of events depend on. The caller passes those that exist to
+// NeededRows returns the keys of the rows that the changes of events depend on. The caller passes those that exist to
 // AddRow before it maps the events.
-func (m *mapper) neededRows(records []*record) (keys []string) {
+func (m *Mapper) NeededRows(records []*Record) (keys []string) {
 	for _, e := range records {
 		_, known := m.rows[string(e.Key)]
 		if !known && m.needsRow(e) {
@@ -37,41 +37,41 @@ func (m *mapper) neededRows(records []*record) (keys []string) {
 	return keys
 }
 
-// addRow keeps the current row of a statement.
-func (m *mapper) addRow(from *sqlite.Stmt) error {
-	row := make([]any, len(m.columns))
+// AddRow keeps the current row of a statement.
+func (m *Mapper) AddRow(from *sqlite.Stmt) error {
+	row := make([]any, len(m.Columns))
 	for i := range row {
 		row[i] = from.Column(i).Any()
 		text, _ := row[i].(string)
-		m.bytes += valueOverhead + len(text)
+		m.Bytes += valueOverhead + len(text)
 	}
 	key, _ := row[0].(string)
 	m.rows[key] = row
 	return nil
 }
 
-// assumeCleared makes the mapper ignore the stored rows of streams that pending changes clear.
-func (m *mapper) assumeCleared(pending []change) {
+// AssumeCleared makes the mapper ignore the stored rows of streams that pending changes clear.
+func (m *Mapper) AssumeCleared(pending []Change) {
 	for i := range pending {
-		m.forgetRow(pending[i].key)
+		m.forgetRow(pending[i].Key)
 	}
 }
 
 // forgetRow records that a stream has no row.
-func (m *mapper) forgetRow(key string) {
-	if m.folds() {
+func (m *Mapper) forgetRow(key string) {
+	if m.Folds() {
 		m.rows[key] = nil
 	}
 }
 
 // readRow sets m.before to a stream's row or, if it has none, to the initial values. It reports whether the row exists.
-func (m *mapper) readRow(key string) bool {
+func (m *Mapper) readRow(key string) bool {
 	values := m.rows[key]
 	if values == nil {
-		m.before = previousRow{plan: m.plan, key: key, values: m.initial}
+		m.before = previousRow{Plan: m.Plan, key: key, values: m.initial}
 		return false
 	}
-	m.before = previousRow{plan: m.plan, key: key, values: values}
+	m.before = previousRow{Plan: m.Plan, key: key, values: values}
 	if encoded, hasError := values[len(values)-1].(string); hasError {
 		_ = json.Unmarshal([]byte(encoded), &m.before.problems) // errorValue has written it
 	}
@@ -79,33 +79,33 @@ func (m *mapper) readRow(key string) bool {
 }
 
 // copyRow returns a row for the current event with the values of m.before.
-func (m *mapper) copyRow(key string) []any {
+func (m *Mapper) copyRow(key string) []any {
 	row := m.builtinValues(key, nil)
 	copy(row[m.builtins:], m.before.values[m.builtins:])
 	return row
 }
 
 // keepRow sets c to the values of m.before, with other errors.
-func (m *mapper) keepRow(c *change, problems map[string]string) {
-	m.writeRow(c, m.copyRow(c.key), problems)
+func (m *Mapper) keepRow(c *Change, problems map[string]string) {
+	m.writeRow(c, m.copyRow(c.Key), problems)
 }
 
 // writeRow sets c to replace the stream's row.
-func (m *mapper) writeRow(c *change, row []any, problems map[string]string) {
+func (m *Mapper) writeRow(c *Change, row []any, problems map[string]string) {
 	row[len(row)-1] = m.errorValue(problems)
-	c.rows = [][]any{row}
-	m.rows[c.key] = row
+	c.Rows = [][]any{row}
+	m.rows[c.Key] = row
 }
 
 // deleteRow sets c to delete the stream's row.
-func (m *mapper) deleteRow(c *change) {
-	c.clear = true
-	m.forgetRow(c.key)
+func (m *Mapper) deleteRow(c *Change) {
+	c.Clear = true
+	m.forgetRow(c.Key)
 }
 
 // previousRow is a row before an event. It implements filter.Row.
 type previousRow struct {
-	*plan
+	*Plan
 	key      string
 	values   []any
 	problems map[string]string // the contents of _error
@@ -129,7 +129,7 @@ func (r *previousRow) Column(name string) (filter.Result, error) {
 	case i == 0:
 		return filter.Result{Kind: filter.Text, Text: r.key}, nil
 	}
-	return resultOf(r.values[i], r.columns[i].Type), nil
+	return resultOf(r.values[i], r.Columns[i].Type), nil
 }
 
 // resultOf reverses convert for a column that has a type. It accepts what convert returns and what SQLite does.

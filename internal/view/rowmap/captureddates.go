@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"slices"
@@ -17,9 +17,9 @@ func (c *sourceColumn) mayHaveDates() bool {
 }
 
 // observeDates must be called for each value of a captured column before it is committed.
-func (p *plan) observeDates(column int, text string) {
+func (p *Plan) observeDates(column int, text string) {
 	held := &p.dates[column]
-	if !p.source[column].mayHaveDates() || held.Load() == int32(typing.DistantDates) {
+	if !p.Source[column].mayHaveDates() || held.Load() == int32(typing.DistantDates) {
 		return
 	}
 	switch kind := typing.DatesIn(text); kind {
@@ -30,8 +30,8 @@ func (p *plan) observeDates(column int, text string) {
 	}
 }
 
-// heldDates returns the kinds of dates that each column of Source has held. They change before a value is committed.
-func (p *plan) heldDates() []typing.Dates {
+// HeldDates returns the kinds of dates that each column of Source has held. They change before a value is committed.
+func (p *Plan) HeldDates() []typing.Dates {
 	if p.hasUnscannedDates.Load() {
 		return slices.Repeat([]typing.Dates{typing.UnknownDates}, len(p.dates))
 	}
@@ -42,8 +42,8 @@ func (p *plan) heldDates() []typing.Dates {
 	return kinds
 }
 
-// restoreDates restores what HeldDates has returned, which is nil for a table of an earlier release.
-func (p *plan) restoreDates(stored []typing.Dates) {
+// RestoreDates restores what HeldDates has returned, which is nil for a table of an earlier release.
+func (p *Plan) RestoreDates(stored []typing.Dates) {
 	if len(stored) != len(p.dates) || slices.Contains(stored, typing.UnknownDates) {
 		p.hasUnscannedDates.Store(len(p.dateColumns()) > 0)
 		return
@@ -53,14 +53,14 @@ func (p *plan) restoreDates(stored []typing.Dates) {
 	}
 }
 
-// needsDateScan reports whether the stored rows must be passed to a DateScan.
-func (p *plan) needsDateScan() bool { return p.hasUnscannedDates.Load() }
+// NeedsDateScan reports whether the stored rows must be passed to a DateScan.
+func (p *Plan) NeedsDateScan() bool { return p.hasUnscannedDates.Load() }
 
-// dateScan returns the names of the columns that may have dates, and a function that observes a row of those columns.
-func (p *plan) dateScan() (names []string, observe func(*sqlite.Stmt) error) {
+// DateScan returns the names of the columns that may have dates, and a function that observes a row of those columns.
+func (p *Plan) DateScan() (names []string, observe func(*sqlite.Stmt) error) {
 	columns := p.dateColumns()
 	for _, i := range columns {
-		names = append(names, p.columns[p.builtins+i].Name)
+		names = append(names, p.Columns[p.builtins+i].Name)
 	}
 	return names, func(row *sqlite.Stmt) error {
 		for at, i := range columns {
@@ -70,13 +70,13 @@ func (p *plan) dateScan() (names []string, observe func(*sqlite.Stmt) error) {
 	}
 }
 
-// endDateScan records that a DateScan has observed all rows.
-func (p *plan) endDateScan() { p.hasUnscannedDates.Store(false) }
+// EndDateScan records that a DateScan has observed all rows.
+func (p *Plan) EndDateScan() { p.hasUnscannedDates.Store(false) }
 
 // dateColumns returns the indexes of the columns in plan.source that may have dates.
-func (p *plan) dateColumns() (columns []int) {
-	for i := range p.source {
-		if p.source[i].mayHaveDates() {
+func (p *Plan) dateColumns() (columns []int) {
+	for i := range p.Source {
+		if p.Source[i].mayHaveDates() {
 			columns = append(columns, i)
 		}
 	}

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"cmp"
@@ -16,18 +16,18 @@ const (
 	present
 )
 
-// observations holds what mapping events has revealed about the data.
-type observations struct {
+// Observations holds what mapping events has revealed about the data.
+type Observations struct {
 	// Fields is parallel to plan.expressions.
 	Fields []presence `json:"fields"`
 	// Unmatched counts the events that were skipped because where failed.
 	Unmatched uint64 `json:"unmatched"`
 	// HasUnknownVersion is set once an event has exceeded the view's event_versions.
 	HasUnknownVersion bool `json:"unknown_version,omitempty"`
-	stateOrigins
+	StateOrigins
 }
 
-func (o *observations) add(more *observations) {
+func (o *Observations) Add(more *Observations) {
 	for i, p := range more.Fields {
 		if i == len(o.Fields) {
 			o.Fields = append(o.Fields, p)
@@ -36,11 +36,11 @@ func (o *observations) add(more *observations) {
 	}
 	o.Unmatched += more.Unmatched
 	o.HasUnknownVersion = o.HasUnknownVersion || more.HasUnknownVersion
-	o.merge(&more.stateOrigins)
+	o.Merge(&more.StateOrigins)
 }
 
-// stateOrigins records where a table's states have come from.
-type stateOrigins struct {
+// StateOrigins records where a table's states have come from.
+type StateOrigins struct {
 	// Versions lists the versions of the states, in the order of their first use.
 	Versions []uint32 `json:"state_versions,omitempty"`
 	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
@@ -64,10 +64,10 @@ type stateOrigins struct {
 	LackedHistory bool `json:"lacked_history,omitempty"`
 }
 
-// snapshotsDiffer reports whether snapshots would yield other rows than the events.
-func (o *stateOrigins) snapshotsDiffer() bool { return o.StaleSnapshots || o.ConvertedSnapshots }
+// SnapshotsDiffer reports whether snapshots would yield other rows than the events.
+func (o *StateOrigins) SnapshotsDiffer() bool { return o.StaleSnapshots || o.ConvertedSnapshots }
 
-func (o *stateOrigins) addVersion(version uint32) {
+func (o *StateOrigins) AddVersion(version uint32) {
 	if slices.Contains(o.Versions, version) {
 		return
 	}
@@ -76,9 +76,9 @@ func (o *stateOrigins) addVersion(version uint32) {
 	o.OldestState = &oldest
 }
 
-func (o *stateOrigins) merge(more *stateOrigins) {
+func (o *StateOrigins) Merge(more *StateOrigins) {
 	for _, version := range more.Versions {
-		o.addVersion(version)
+		o.AddVersion(version)
 	}
 	o.Inferred = o.Inferred || more.Inferred
 	o.Unmarked = o.Unmarked || more.Unmarked
@@ -89,8 +89,8 @@ func (o *stateOrigins) merge(more *stateOrigins) {
 	o.LackedHistory = o.LackedHistory || more.LackedHistory
 }
 
-// missingFields returns the expressions that have been evaluated, and have never found a field that they read.
-func (p *plan) missingFields(o *observations) (missing []*filter.Value) {
+// MissingFields returns the expressions that have been evaluated, and have never found a field that they read.
+func (p *Plan) MissingFields(o *Observations) (missing []*filter.Value) {
 	for i, x := range p.expressions {
 		if i < len(o.Fields) && o.Fields[i] == alwaysMissing {
 			missing = append(missing, x.Value)

@@ -1,4 +1,4 @@
-package view
+package rowmap
 
 import (
 	"bytes"
@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// isSameItem reports whether a computed row and a stored one differ only in their built-in columns.
-func (p *plan) isSameItem(row []any, stored *sqlite.Stmt) bool {
+// IsSameItem reports whether a computed row and a stored one differ only in their built-in columns.
+func (p *Plan) IsSameItem(row []any, stored *sqlite.Stmt) bool {
 	for i := p.builtins; i < len(row); i++ {
 		if !isStoredAs(row[i], stored.Column(i)) {
 			return false
@@ -29,14 +29,14 @@ func isStoredAs(computed any, stored sqlite.Value) bool {
 	return computed == stored.Any()
 }
 
-// mergedValues returns the indexes of those of OwnColumns that have a value or an error in a stored row. It returns nil
+// MergedValues returns the indexes of those of OwnColumns that have a value or an error in a stored row. It returns nil
 // unless the plan merges events.
-func (p *plan) mergedValues(row *sqlite.Stmt) (values []int, err error) {
+func (p *Plan) MergedValues(row *sqlite.Stmt) (values []int, err error) {
 	if !p.merges() {
 		return nil, nil
 	}
 	var problems map[string]string
-	if encoded := row.Column(len(p.columns) - 1); encoded.Kind() != sqlite.Null {
+	if encoded := row.Column(len(p.Columns) - 1); encoded.Kind() != sqlite.Null {
 		if err := json.Unmarshal(encoded.Bytes(), &problems); err != nil {
 			return nil, err
 		}
