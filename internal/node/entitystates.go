@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// entityStates implements view.States and runner.States.
+// entityStates implements maintain.States and runner.States.
 type entityStates struct{ gateway.SinkStates }
 
 func (s entityStates) Deployment(kind string) entity.Deployment { return s.Gateway.Deployment(kind) }

@@ -12,14 +12,15 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // slowBatches lets other work happen between batches of 32 rows.
-var slowBatches = view.Batching{LargePages: 1, StepRows: 1, Pause: 100 * time.Millisecond}
+var slowBatches = maintain.Batching{LargePages: 1, StepRows: 1, Pause: 100 * time.Millisecond}
 
-func withBatching(t *testing.T, b view.Batching, test func(*testing.T, *cluster, *member)) {
+func withBatching(t *testing.T, b maintain.Batching, test func(*testing.T, *cluster, *member)) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.members[0]
 		n.Stop()
@@ -214,7 +215,7 @@ func TestTransactionsDoNotGrowWithTheTable(t *testing.T) {
 	const factor = 10
 	costs := map[string][]cost{}
 	for _, rows := range []int{300, 300 * factor} {
-		withBatching(t, view.Batching{LargePages: 4, StepRows: 8}, func(t *testing.T, c *cluster, n *member) {
+		withBatching(t, maintain.Batching{LargePages: 4, StepRows: 8}, func(t *testing.T, c *cluster, n *member) {
 			measure := func(name string, change func()) {
 				largest, total := n.commitSizes(change)
 				costs[name] = append(costs[name], cost{largest, total})
@@ -262,7 +263,7 @@ func TestErasureOverlapsHiddenTables(t *testing.T) {
 		"dropping a previous table": {after: "types: [Set]", waits: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			batching := view.Batching{LargePages: 2, StepRows: 2, Pause: 4 * time.Second}
+			batching := maintain.Batching{LargePages: 2, StepRows: 2, Pause: 4 * time.Second}
 			withBatching(t, batching, func(t *testing.T, c *cluster, n *member) {
 				c.apply(textView(test.before))
 				for _, key := range []string{"secret", "kept"} {
@@ -296,7 +297,7 @@ func TestErasureOverlapsHiddenTables(t *testing.T) {
 }
 
 func TestViewServesWhileSearchIsBuilt(t *testing.T) {
-	batching := view.Batching{LargePages: 1, StepRows: 1, Pause: 2 * time.Second}
+	batching := maintain.Batching{LargePages: 1, StepRows: 1, Pause: 2 * time.Second}
 	withBatching(t, batching, func(t *testing.T, c *cluster, n *member) {
 		c.apply(textView(""))
 		c.putTexts("first", 200)
@@ -315,7 +316,7 @@ func TestViewServesWhileSearchIsBuilt(t *testing.T) {
 }
 
 func TestBatchesPauseForReaders(t *testing.T) {
-	batching := view.Batching{LargePages: 1, StepRows: 1, PinnedBytes: 4096}
+	batching := maintain.Batching{LargePages: 1, StepRows: 1, PinnedBytes: 4096}
 	withBatching(t, batching, func(t *testing.T, c *cluster, n *member) {
 		c.apply(textView(""))
 		c.putTexts("k", 100)
@@ -332,7 +333,7 @@ func TestBatchesPauseForReaders(t *testing.T) {
 
 // With one row in each step, a sort has 4,096 rows. Their values exceed its memory.
 func TestIndexIsBuiltFromSeveralSorts(t *testing.T) {
-	withBatching(t, view.Batching{StepRows: 1}, func(t *testing.T, c *cluster, n *member) {
+	withBatching(t, maintain.Batching{StepRows: 1}, func(t *testing.T, c *cluster, n *member) {
 		const definition = "{kind: view, name: v, topic: t, split: data.list, columns: {n: item, pad: data.pad}, %s}"
 		c.apply(fmt.Sprintf(definition, ""))
 		for i := range 42 {

@@ -14,17 +14,18 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // CheckCapturedPast returns a warning if a view of a captured table may not show a state that its database had at a point.
 // It refuses a point before the end of the initial snapshot. The caller has a snapshot of the view for that point.
-func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragelog.Point) ([]notice.Notice, error) {
-	t := view.t
-	l := t.capture.newestLayout.Load()
-	if l == nil || t.capture.coverage == nil {
+func (s *Store) CheckCapturedPast(ctx context.Context, view *tables.Entry, at coveragelog.Point) ([]notice.Notice, error) {
+	t := view.Table
+	l := t.Capture.NewestLayout.Load()
+	if l == nil || t.Capture.Coverage == nil {
 		return nil, nil
 	}
-	u, err := t.capture.coverage.CheckCapture(ctx, t.plan.Topic, at)
+	u, err := t.Capture.Coverage.CheckCapture(ctx, t.Plan.Topic, at)
 	if err == nil && u == nil {
 		u, err = checkPastTakeover(ctx, t, l, at.Position)
 	}
@@ -32,7 +33,7 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 	case err != nil:
 		return nil, err
 	case u == nil && l.Caveat != "" && at.Offset >= l.Offset:
-		return []notice.Notice{differsFromTable(view.Name, l.Caveat)}, nil
+		return []notice.Notice{tables.DiffersFromTable(view.Name, l.Caveat)}, nil
 	case u == nil:
 		return nil, nil
 	}
@@ -45,7 +46,7 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 	case u.Reason == coverage.Unrecorded && u.From == 0:
 		err = s.checkUnrecordedSnapshot(ctx, view, at.Offset)
 	}
-	return []notice.Notice{differsFromTable(view.Name, coveragelog.Explain(u, true))}, err
+	return []notice.Notice{tables.DiffersFromTable(view.Name, coveragelog.Explain(u, true))}, err
 }
 
 func errSnapshotRunning(view, sourceName string) error {
@@ -64,17 +65,17 @@ func errBeforeSnapshot(view string, end time.Time) error {
 }
 
 // checkUnrecordedSnapshot refuses an offset that package fallback places inside the initial snapshot.
-func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *Table, offset uint64) (err error) {
-	t := view.t
+func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *tables.Entry, offset uint64) (err error) {
+	t := view.Table
 	var running string
-	if !t.capture.isCaptured.Load() {
+	if !t.Capture.HasInitialRows.Load() {
 		running, err = s.sourceWithPendingSnapshot(ctx, t)
 		if err != nil {
 			return err
 		}
 		// The inference needs the snapshot's last rows, which can follow the offset.
 		n, err := s.Snapshot(ctx, Request{
-			Views: []string{view.Stored}, Begin: func(*Catalog) error { return nil }, Interrupt: func(error) {},
+			Views: []string{view.Stored}, Begin: func(*tables.Catalog) error { return nil }, Interrupt: func(error) {},
 		})
 		if err != nil {
 			return err
@@ -82,11 +83,11 @@ func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *Table, offset
 		n.Release()
 	}
 	var known fallback.InitialSnapshot
-	s.tables.inspect(func() { known = t.cursorIn(t.shards[0]).Initial })
+	s.tables.Inspect(func() { known = t.CursorIn(t.Shards[0]).Initial })
 	if running != "" && !known.Superseded {
 		return errSnapshotRunning(view.Name, running)
 	}
-	t.capture.isCaptured.Store(true)
+	t.Capture.HasInitialRows.Store(true)
 	switch {
 	case offset >= known.End:
 		return nil
@@ -97,12 +98,12 @@ func (s *Store) checkUnrecordedSnapshot(ctx context.Context, view *Table, offset
 }
 
 // sourceWithPendingSnapshot returns the name of the table's source if that has yet to complete a snapshot of it, or "".
-func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *table) (string, error) {
-	capturing, exists := t.sourceOf(t.capture.newestLayout.Load())
+func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *tables.Table) (string, error) {
+	capturing, exists := t.SourceOf(t.Capture.NewestLayout.Load())
 	if !exists {
 		return "", nil
 	}
-	log, err := s.o.Router.Shard(t.shards[0])
+	log, err := s.o.Router.Shard(t.Shards[0])
 	if err != nil {
 		return "", err
 	}
@@ -110,7 +111,7 @@ func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *table) (string
 	if err != nil {
 		return "", err
 	}
-	pending, err := fallback.HasPendingSnapshot(checkpoint, t.plan.Topic)
+	pending, err := fallback.HasPendingSnapshot(checkpoint, t.Plan.Topic)
 	if err != nil || !pending {
 		return "", err
 	}
@@ -118,18 +119,18 @@ func (s *Store) sourceWithPendingSnapshot(ctx context.Context, t *table) (string
 }
 
 // checkPastTakeover returns a finding if the table had rows at a position that an unrecorded takeover had left, or nil.
-func checkPastTakeover(ctx context.Context, t *table, l *rowmap.Layout, at position.Position) (*coverage.Uncovered, error) {
+func checkPastTakeover(ctx context.Context, t *tables.Table, l *rowmap.Layout, at position.Position) (*coverage.Uncovered, error) {
 	i := slices.IndexFunc(l.Takeovers, func(o rowmap.Takeover) bool { return o.Offset <= at.Offset })
-	if i < 0 || t.capture.isClean(l.Takeovers[i], at.Offset) {
+	if i < 0 || t.Capture.IsClean(l.Takeovers[i], at.Offset) {
 		return nil, nil
 	}
 	last := l.Takeovers[i]
-	isRecorded, err := t.capture.coverage.WasRecording(ctx, t.plan.Topic, last.Source, last.Time)
+	isRecorded, err := t.Capture.Coverage.WasRecording(ctx, t.Plan.Topic, last.Source, last.Time)
 	if err != nil || isRecorded {
 		return nil, err
 	}
-	search := fallback.ForeignRow{Topic: t.plan.Topic, Source: last.Source, Takeover: last.Offset}
-	found, err := t.capture.coverage.HadForeignRows(ctx, search, at)
+	search := fallback.ForeignRow{Topic: t.Plan.Topic, Source: last.Source, Takeover: last.Offset}
+	found, err := t.Capture.Coverage.HadForeignRows(ctx, search, at)
 	if err != nil || !found {
 		return nil, err
 	}

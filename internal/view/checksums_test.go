@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // pageLayer returns the layer of the node's open file.
@@ -174,7 +175,7 @@ func TestExpiryAndDropsDoNotEndReaders(t *testing.T) {
 		var interrupted atomic.Bool
 		snapshot, err := n.store.Snapshot(t.Context(), view.Request{
 			Views:     []string{"v"},
-			Begin:     func(*view.Catalog) error { return conn.Exec("begin; select * from v") },
+			Begin:     func(*tables.Catalog) error { return conn.Exec("begin; select * from v") },
 			Interrupt: func(error) { interrupted.Store(true) },
 		})
 		c.must(err)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // difference is how a table differs from its resource.
@@ -19,9 +20,9 @@ const (
 
 // comparison has the differences between the tables of a catalog and one version of the resources. It is immutable.
 type comparison struct {
-	catalog     *Catalog
+	catalog     *tables.Catalog
 	version     uint64
-	differences map[*table]difference // without the unchanged tables
+	differences map[*tables.Table]difference // without the unchanged tables
 }
 
 // noDifferences is the comparison while this node's metadata cannot be trusted.
@@ -30,7 +31,7 @@ var noDifferences = &comparison{}
 // comparer lets queries find out cheaply whether their tables have the current definitions.
 type comparer struct {
 	o         *Options
-	tables    *tableSet
+	tables    *tables.Set
 	refresher *refresher
 
 	mu   sync.Mutex // lets one caller compute a comparison for all
@@ -38,7 +39,7 @@ type comparer struct {
 }
 
 func (m *comparer) isCurrent(c *comparison) bool {
-	return c != nil && c.catalog == m.tables.catalog() && c.version == m.o.Meta.ResourceVersion()
+	return c != nil && c.catalog == m.tables.Catalog() && c.version == m.o.Meta.ResourceVersion()
 }
 
 // compare returns the current comparison. It parses resources only after a change. The caller must not hold
@@ -58,17 +59,17 @@ func (m *comparer) compare(strict bool) *comparison {
 		return c
 	}
 	views, version, _ := m.o.Meta.Resources(resource.KindView)
-	wanted := map[string]definition{}
+	wanted := map[string]tables.Definition{}
 	for i := range views {
-		d, _ := m.tables.definitionOf(&views[i]) // no table equals the result of a failure
+		d, _ := m.tables.DefinitionOf(&views[i]) // no table equals the result of a failure
 		d.Resource = views[i].ID
 		wanted[views[i].Name] = d
 	}
-	c := &comparison{version: version, differences: map[*table]difference{}}
-	m.tables.inspect(func() {
-		c.catalog = m.tables.catalog()
-		for _, t := range m.tables.list() {
-			if d := differenceOf(t.def, wanted[t.def.Name]); t.def.Serving && d != unchanged {
+	c := &comparison{version: version, differences: map[*tables.Table]difference{}}
+	m.tables.Inspect(func() {
+		c.catalog = m.tables.Catalog()
+		for _, t := range m.tables.All() {
+			if d := differenceOf(t.Def, wanted[t.Def.Name]); t.Def.Serving && d != unchanged {
 				c.differences[t] = d
 			}
 		}
@@ -82,7 +83,7 @@ func (m *comparer) compare(strict bool) *comparison {
 }
 
 // differenceOf compares what determines the results of queries, which indexes and rebuilds do not.
-func differenceOf(have, want definition) difference {
+func differenceOf(have, want tables.Definition) difference {
 	want.Spec.Indexes = have.Spec.Indexes
 	if len(have.Spec.Search) == 0 { // a statement that needs the new full-text table waits for it in Resolve
 		want.Spec.Search = have.Spec.Search

@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -60,7 +61,7 @@ func (c *cluster) deposit(key string, n int64, note string) {
 }
 
 type countedStates struct {
-	view.States
+	maintain.States
 	m *member
 }
 

@@ -24,7 +24,9 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -62,7 +64,7 @@ type member struct {
 	hasLegacyPeer atomic.Bool
 	lacksMarks    atomic.Bool // states arrive as from a node of release 0.5
 	// batching takes effect at the next start.
-	batching view.Batching
+	batching maintain.Batching
 	// mapped counts the events that the views have evaluated.
 	mapped atomic.Int64
 	// onMapped, if set, is called for each of them.
@@ -241,7 +243,7 @@ func (m *member) query(ctx context.Context, r view.Request, sql string) (rows, w
 		}
 	}
 	var conn *sqlite.Conn
-	r.Begin = func(c *view.Catalog) (err error) {
+	r.Begin = func(c *tables.Catalog) (err error) {
 		if conn, err = sqlite.Open(c.Path); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/notice"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // The freshness rule: a result reflects the requested position under the current definition, or says why not.
@@ -25,7 +26,7 @@ import (
 // verdict is the outcome of the freshness rule for a query.
 type verdict struct {
 	// waitFor is a table that cannot be read yet, or nil. obstacle is the reason, unless the table is merely behind.
-	waitFor  *table
+	waitFor  *tables.Table
 	obstacle string
 	// stalled is set if the wait may not end on this node, because a table cannot advance or be replaced.
 	stalled bool
@@ -39,7 +40,7 @@ type verdict struct {
 }
 
 type tableShard struct {
-	t     *table
+	t     *tables.Table
 	shard uint32
 }
 
@@ -47,57 +48,57 @@ type tableShard struct {
 func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 	s := n.store
 	tolerant := n.stale || running
-	v.exact = !n.stale && !(running && slices.ContainsFunc(n.demand.tables, s.prober.isFrozen))
-	for _, t := range n.demand.tables {
-		name := t.def.plainName()
+	v.exact = !n.stale && !(running && slices.ContainsFunc(n.demand.Tables, s.prober.isFrozen))
+	for _, t := range n.demand.Tables {
+		name := t.Def.PlainName()
 		difference := definitions.differences[t]
-		source := t.currentCaveat(n.demand.marks)
+		source := t.CurrentCaveat(n.demand.Marks)
 		switch {
 		case difference == deleted:
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
-		case difference == redefined && slices.Contains(n.current, t.def.Name):
-			v.waitFor, v.obstacle = t, "its new definition is not ready: "+s.tables.replacementReason(t)
-		case n.demand.marks != nil && t.awaitsFoldCheck(): // before isValid, because the check can end in between
-			v.waitFor, v.obstacle = t, foldCheckReason
-		case t.isForeign() || (n.demand.marks != nil && !t.isValid()):
+		case difference == redefined && slices.Contains(n.current, t.Def.Name):
+			v.waitFor, v.obstacle = t, "its new definition is not ready: "+s.tables.ReplacementReason(t)
+		case n.demand.Marks != nil && t.AwaitsFoldCheck(): // before isValid, because the check can end in between
+			v.waitFor, v.obstacle = t, tables.FoldCheckReason
+		case t.IsForeign() || (n.demand.Marks != nil && !t.IsValid()):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
-		case v.exact && t.capture.newestLayout.Load().LacksSourceTypes():
+		case v.exact && t.Capture.NewestLayout.Load().LacksSourceTypes():
 			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
 		case v.exact && s.isConvertingSearch(t):
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
-		case v.exact && source.unread && t.cause() == nil:
+		case v.exact && source.Unread && t.Cause() == nil:
 			v.waitFor, v.obstacle = t, "the state of its source is being read"
 		}
-		for shard, l := range t.lanes {
+		for shard, l := range t.Lanes {
 			if n.isBehind(t, shard, v.exact) {
 				v.behind = append(v.behind, tableShard{t, shard})
-				v.stalled = v.stalled || t.cause() != nil || s.prober.isFrozen(t)
-				if v.obstacle == "" && (v.waitFor == nil || l.hasFailed()) {
+				v.stalled = v.stalled || t.Cause() != nil || s.prober.isFrozen(t)
+				if v.obstacle == "" && (v.waitFor == nil || l.HasFailed()) {
 					v.waitFor = t
 				}
 			}
 		}
 
-		v.warnings = append(v.warnings, t.warnings()...)
-		v.warnings = append(v.warnings, s.tables.stateWarnings(t)...)
-		if difference != unchanged || t.isOutdated() {
+		v.warnings = append(v.warnings, t.Warnings()...)
+		v.warnings = append(v.warnings, s.tables.StateWarnings(t)...)
+		if difference != unchanged || t.IsOutdated() {
 			v.warn(notice.OutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}
-		if !t.built() || (!v.exact && t.mayLackRows()) {
-			v.warn(notice.ViewIncomplete, "view %s is incomplete: %s", name, t.reason())
+		if !t.IsBuilt() || (!v.exact && t.MayLackRows()) {
+			v.warn(notice.ViewIncomplete, "view %s is incomplete: %s", name, t.Reason())
 		}
-		if source.text != "" && !n.past { // see CheckCapturedPast
-			v.warnings = append(v.warnings, differsFromTable(name, source.text))
+		if source.Text != "" && !n.past { // see CheckCapturedPast
+			v.warnings = append(v.warnings, tables.DiffersFromTable(name, source.Text))
 		}
 		if !tolerant {
 			continue
 		}
-		if !v.exact && t.built() && n.trailsItsSource(t) {
-			v.warnings = append(v.warnings, differsFromTable(name, "it has not caught up with another view of its source"))
+		if !v.exact && t.IsBuilt() && n.trailsItsSource(t) {
+			v.warnings = append(v.warnings, tables.DiffersFromTable(name, "it has not caught up with another view of its source"))
 		}
-		if t.cause() != nil || s.prober.isFrozen(t) {
-			v.warn(notice.ViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.reason())
+		if t.Cause() != nil || s.prober.isFrozen(t) {
+			v.warn(notice.ViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.Reason())
 		}
 		if shard, since := s.prober.leaderlessShard(t); !since.IsZero() {
 			v.warn(notice.NoLeader, "view %s may be outdated, because this node cannot reach the leader of shard %d", name, shard)
@@ -107,7 +108,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		}
 	}
 	v.stalled = v.stalled || v.obstacle != "" && s.isChangeStalled(v.waitFor)
-	if len(n.demand.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
+	if len(n.demand.Tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
 		v.warn(notice.NoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v
@@ -115,11 +116,11 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 
 // isChangeStalled reports whether this node may be unable to complete, alter or replace a table, which is nil if it has
 // not been created. The caller holds the read lock.
-func (s *Store) isChangeStalled(t *table) bool {
-	if t != nil && cmp.Or(t.cause(), t.indexingFailure()) != nil {
+func (s *Store) isChangeStalled(t *tables.Table) bool {
+	if t != nil && cmp.Or(t.Cause(), t.IndexingFailure()) != nil {
 		return true
 	}
-	return cmp.Or(s.tables.outcome.failure, s.o.CheckSpace()) != nil
+	return cmp.Or(s.tables.Outcome.Failure, s.o.CheckSpace()) != nil
 }
 
 func (v *verdict) warn(code notice.Code, format string, args ...any) {
@@ -127,8 +128,8 @@ func (v *verdict) warn(code notice.Code, format string, args ...any) {
 }
 
 // isBehind reports whether a table must advance in a shard before the query can read it.
-func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
-	c, target := t.cursorIn(shard), n.demand.marks[shard]
+func (n *Snapshot) isBehind(t *tables.Table, shard uint32, exact bool) bool {
+	c, target := t.CursorIn(shard), n.demand.Marks[shard]
 	if c.Offset < target.Offset {
 		return true
 	}
@@ -137,38 +138,38 @@ func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
 	}
 	hasOtherHistory := c.Offset > 0 && target.History != 0 && c.History != target.History
 	lacksRemovals := c.Removal < max(target.Removal, c.Required)
-	return !c.Built || c.Dirty || lacksRemovals || hasOtherHistory || n.demand.foremost(shard) > c.Offset
+	return !c.Built || c.Dirty || lacksRemovals || hasOtherHistory || n.demand.Foremost(shard) > c.Offset
 }
 
 // hurry wakes the goroutines that a query waits for. The caller holds the read lock.
 func (n *Snapshot) hurry(v *verdict) {
 	if v.obstacle != "" {
-		n.store.reconciler.wakeUp()
+		n.store.reconciler.Wake()
 	}
 	for _, b := range v.behind {
-		b.t.lanes[b.shard].runner.wakeUp()
-		if b.t.cursorIn(b.shard).Built {
-			n.store.waiters.recordWait()
+		b.t.Lanes[b.shard].Runner.Wake()
+		if b.t.CursorIn(b.shard).Built {
+			n.store.waiters.RecordWait()
 		}
 	}
 }
 
 // isConvertingSearch reports whether a table's full-text index of an earlier release is being replaced. If that fails,
 // the old index serves queries.
-func (s *Store) isConvertingSearch(t *table) bool {
-	return t.hasOutdatedSearch() && cmp.Or(s.tables.outcome.failure, t.indexingFailure(), s.o.CheckSpace()) == nil
+func (s *Store) isConvertingSearch(t *tables.Table) bool {
+	return t.HasOutdatedSearch() && cmp.Or(s.tables.Outcome.Failure, t.IndexingFailure(), s.o.CheckSpace()) == nil
 }
 
 // trailsItsSource reports whether a captured table is behind another of the query's tables that has the same source. Each
 // then shows a different state of the database. The caller holds the read lock.
-func (n *Snapshot) trailsItsSource(t *table) bool {
-	own := t.capture.newestLayout.Load()
-	if own == nil || t.capture.coverage == nil {
+func (n *Snapshot) trailsItsSource(t *tables.Table) bool {
+	own := t.Capture.NewestLayout.Load()
+	if own == nil || t.Capture.Coverage == nil {
 		return false
 	}
-	shard := t.shards[0]
-	return slices.ContainsFunc(n.demand.tables, func(other *table) bool {
-		l := other.capture.newestLayout.Load()
-		return l != nil && l.Source == own.Source && other.cursorIn(shard).Offset > t.cursorIn(shard).Offset
+	shard := t.Shards[0]
+	return slices.ContainsFunc(n.demand.Tables, func(other *tables.Table) bool {
+		l := other.Capture.NewestLayout.Load()
+		return l != nil && l.Source == own.Source && other.CursorIn(shard).Offset > t.CursorIn(shard).Offset
 	})
 }

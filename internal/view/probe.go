@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // Stale and running live queries contact no leader, so they cannot tell a quiet log from one that does not reach this node.
@@ -21,7 +22,7 @@ const (
 // prober checks the leaders and the progress of the tables.
 type prober struct {
 	feed      *feed.Feed
-	tables    *tableSet
+	tables    *tables.Set
 	refresher *refresher
 
 	findings findings // guarded by tableSet.mu, because live queries wait for new ones
@@ -38,7 +39,7 @@ type findings struct {
 
 // pendingWork is the state in which probes have found a table.
 type pendingWork struct {
-	cursor  cursor
+	cursor  tables.Cursor
 	changes uint64
 	since   time.Time
 	frozen  bool // the state has lasted for probeInterval
@@ -50,7 +51,7 @@ func (p *prober) run(ctx context.Context) {
 		p.refresher.request()
 		began := time.Now()
 		ends, failed := p.probeShards(ctx)
-		p.tables.publish(func() { p.recordFindings(began, ends, failed) })
+		p.tables.Publish(func() { p.recordFindings(began, ends, failed) })
 		pause := probeInterval
 		if len(failed) > 0 {
 			pause = probeRetryInterval
@@ -64,9 +65,9 @@ func (p *prober) run(ctx context.Context) {
 // probeShards returns the end of each shard of the tables, or lists the shard as failed.
 func (p *prober) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, failed []uint32) {
 	shards := map[uint32]bool{}
-	p.tables.inspect(func() {
-		for _, t := range p.tables.list() {
-			for shard := range t.lanes {
+	p.tables.Inspect(func() {
+		for _, t := range p.tables.All() {
+			for shard := range t.Lanes {
 				shards[shard] = true
 			}
 		}
@@ -106,16 +107,16 @@ func (p *prober) recordFindings(began time.Time, ends map[uint32]feed.Mark, fail
 		}
 		p.findings.leaderless[shard] = since
 	}
-	for _, t := range p.tables.list() {
-		for shard := range t.lanes {
-			c, end := t.cursorIn(shard), ends[shard]
+	for _, t := range p.tables.All() {
+		for shard := range t.Lanes {
+			c, end := t.CursorIn(shard), ends[shard]
 			hasWork := c.Dirty || c.Offset < end.Offset || c.Removal < end.Removal
 			if !c.Built || !hasWork {
 				continue
 			}
 			work, known := last.pending[tableShard{t, shard}]
 			if !known || !work.describes(t, shard) {
-				work = pendingWork{cursor: c, changes: t.changeCount(), since: time.Now()}
+				work = pendingWork{cursor: c, changes: t.ChangeCount(), since: time.Now()}
 			}
 			work.frozen = time.Since(work.since) >= probeInterval
 			p.findings.pending[tableShard{t, shard}] = work
@@ -124,13 +125,13 @@ func (p *prober) recordFindings(began time.Time, ends map[uint32]feed.Mark, fail
 }
 
 // describes reports whether the table is still in that state.
-func (w *pendingWork) describes(t *table, shard uint32) bool {
-	return w.cursor == t.cursorIn(shard) && w.changes == t.changeCount()
+func (w *pendingWork) describes(t *tables.Table, shard uint32) bool {
+	return w.cursor == t.CursorIn(shard) && w.changes == t.ChangeCount()
 }
 
 // isFrozen reports whether a table has had work, but made no progress, for probeInterval. The caller holds the read lock.
-func (p *prober) isFrozen(t *table) bool {
-	for shard := range t.lanes {
+func (p *prober) isFrozen(t *tables.Table) bool {
+	for shard := range t.Lanes {
 		if work := p.findings.pending[tableShard{t, shard}]; work.frozen && work.describes(t, shard) {
 			return true
 		}
@@ -139,8 +140,8 @@ func (p *prober) isFrozen(t *table) bool {
 }
 
 // leaderlessShard returns a shard of the table whose leader is unreachable, or the zero time. The caller holds the read lock.
-func (p *prober) leaderlessShard(t *table) (shard uint32, since time.Time) {
-	for _, shard := range t.def.Topic.Shards {
+func (p *prober) leaderlessShard(t *tables.Table) (shard uint32, since time.Time) {
+	for _, shard := range t.Def.Topic.Shards {
 		if since, found := p.findings.leaderless[shard]; found {
 			return shard, since
 		}

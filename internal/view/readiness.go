@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // catchUpTimeout is how far a ready view may lag. A table that a rollback uses again is built, but may be far behind.
@@ -40,11 +41,11 @@ func (s *Store) Progress(ctx context.Context, views []string) []*gestav1.ViewSta
 func (s *Store) localProgress(ctx context.Context, views []string) (*gestav1.ListViewsResponse, error) {
 	_ = refreshMeta(ctx, s.o.Meta) // a start may have requested a rebuild; without a quorum, it fails later
 	list := &gestav1.ListViewsResponse{}
-	var built []*table
-	statuses := map[*table]*gestav1.ViewStatus{}
+	var built []*tables.Table
+	statuses := map[*tables.Table]*gestav1.ViewStatus{}
 	for _, name := range views {
 		status := &gestav1.ViewStatus{View: name, Node: s.o.Node, State: stateBuilding, Reason: "starting"}
-		var serving *table
+		var serving *tables.Table
 		if view, exists := s.o.Meta.Resource(resource.KindView, name); exists {
 			status, serving = s.reporter.state(&view)
 		}
@@ -61,18 +62,18 @@ func (s *Store) localProgress(ctx context.Context, views []string) (*gestav1.Lis
 }
 
 // lagging returns the tables that do not reach the current end of the log within catchUpTimeout. It modifies its argument.
-func (s *Store) lagging(ctx context.Context, some []*table) []*table {
+func (s *Store) lagging(ctx context.Context, some []*tables.Table) []*tables.Table {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	marks, err := (&Snapshot{store: s, demand: demand{tables: some}}).targets(ctx, &Request{})
+	marks, err := (&Snapshot{store: s, demand: tables.Demand{Tables: some}}).targets(ctx, &Request{})
 	if err != nil {
 		return some
 	}
-	hasCaughtUp := func(t *table) bool {
-		alone := &Snapshot{demand: demand{tables: []*table{t}, marks: marks}}
-		return !slices.ContainsFunc(t.shards, func(shard uint32) bool { return alone.isBehind(t, shard, true) })
+	hasCaughtUp := func(t *tables.Table) bool {
+		alone := &Snapshot{demand: tables.Demand{Tables: []*tables.Table{t}, Marks: marks}}
+		return !slices.ContainsFunc(t.Shards, func(shard uint32) bool { return alone.isBehind(t, shard, true) })
 	}
-	_ = s.tables.await(ctx, func() func() error { // after a timeout, the remaining tables are the result
+	_ = s.tables.Await(ctx, func() func() error { // after a timeout, the remaining tables are the result
 		some = slices.DeleteFunc(some, hasCaughtUp)
 		if len(some) > 0 {
 			return ctx.Err

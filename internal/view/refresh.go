@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // maxRefreshes is the number of concurrent refreshes. With only one, a query would wait for the rest of that in progress
@@ -71,7 +72,7 @@ func (r *refresher) await(ctx context.Context, done <-chan struct{}) (timedOut b
 	case <-done:
 		return false, nil
 	case <-r.stopped:
-		return false, errClosed
+		return false, tables.ErrClosed
 	case <-timeout:
 	case <-ctx.Done():
 	}

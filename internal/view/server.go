@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // Server implements the Views service.
@@ -46,10 +47,10 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 		return nil, v.errNotFound(q.GetName())
 	}
 	// Peers get no keys, because an older one would pass them on without checking the caller.
-	scope := Scope{Catalog: s.CurrentCatalog()}
+	scope := tables.Scope{Catalog: s.CurrentCatalog()}
 	for _, status := range list.Views {
 		if t := scope.Catalog.Tables[scope.Stored(status.View)]; t != nil && q.GetName() != "" && v.MayRead(ctx, t.Topic) {
-			s.tables.inspect(func() { status.ErrorKeys = t.t.errorKeys() })
+			s.tables.Inspect(func() { status.ErrorKeys = t.Table.ErrorKeys() })
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -70,10 +71,10 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
 	meta := v.Store.o.Meta
 	_ = refreshMeta(ctx, meta) // without a quorum, the rebuild fails below
-	stored := Scope{Catalog: v.Store.CurrentCatalog()}.Stored(q.GetName())
+	stored := tables.Scope{Catalog: v.Store.CurrentCatalog()}.Stored(q.GetName())
 	topic := ""
 	if view, exists := meta.Resource(resource.KindView, stored); exists {
-		topic = topicOf(&view)
+		topic = tables.TopicOf(&view)
 	}
 	if err := v.AuthorizeRebuild(ctx, topic); err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) 
 	}
 	views, _, _ := meta.Resources(resource.KindView)
 	for _, view := range views {
-		if view.Name == stored || resource.PlainViewName(view.Name) != q.GetName() || topicOf(&view) != topic {
+		if view.Name == stored || resource.PlainViewName(view.Name) != q.GetName() || tables.TopicOf(&view) != topic {
 			continue
 		}
 		if err := meta.RebuildView(ctx, view.Name); err != nil && errs.CodeOf(err) != errs.NotFound {

@@ -14,15 +14,16 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // Catalog returns the current catalog.
-func (s *Store) Catalog() *Catalog { return s.tables.catalog() }
+func (s *Store) Catalog() *tables.Catalog { return s.tables.Catalog() }
 
 // Stalled reports whether the last attempt to advance a view has failed, as it does without a handler.
 func (s *Store) Stalled(view string) (stalled bool) {
 	if t := s.Catalog().Tables[view]; t != nil {
-		s.tables.inspect(func() { stalled = t.t.cause() != nil })
+		s.tables.Inspect(func() { stalled = t.Table.Cause() != nil })
 	}
 	return stalled
 }
@@ -43,19 +44,19 @@ type Request struct {
 	// Running is set for a live query that has had a result. It is warned of a stalled view instead of waiting for it.
 	Running bool
 	// Key, if not nil, is the only key that a live query reads. Snapshot.WaitChange then ignores the others.
-	Key *KeyWatch
+	Key *tables.KeyWatch
 	// BeforeWait, if not nil, is called repeatedly while the query waits for a view, and can end it with an error. It must
 	// not block. stalled is set if one of the views that it waits for cannot advance.
 	BeforeWait func(stalled bool) error
 	// Begin starts the read transaction. Nothing is committed while it runs.
-	Begin func(*Catalog) error
+	Begin func(*tables.Catalog) error
 	// Interrupt ends the query with an error. It must not block.
 	Interrupt func(error)
 }
 
 // Snapshot is the state of the views that a read transaction sees.
 type Snapshot struct {
-	Catalog *Catalog
+	Catalog *tables.Catalog
 	// Aligned is set if the views are built, not stalled, and exactly at Position. Only a stale or running query can lack it.
 	Aligned bool
 	// MissingTopics lists the topics of the views that are empty because their topic does not exist.
@@ -67,11 +68,11 @@ type Snapshot struct {
 	Leaderless time.Time
 
 	store     *Store
-	demand    demand
-	changes   uint64    // see countChanges
-	key       *KeyWatch // see Request.Key
-	published uint64    // see tableSet.published
-	probes    uint64    // see findings.count
+	demand    tables.Demand
+	changes   uint64           // see countChanges
+	key       *tables.KeyWatch // see Request.Key
+	published uint64           // see tableSet.published
+	probes    uint64           // see findings.count
 	stale     bool
 	current   []string // see Request.Current
 	past      bool     // the request has At
@@ -86,12 +87,12 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	for {
 		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, reader: dbfile.Reader{Interrupt: r.Interrupt}}
 		for _, name := range r.Views {
-			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.demand.tables, t.t) {
-				n.demand.tables = append(n.demand.tables, t.t)
+			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.demand.Tables, t.Table) {
+				n.demand.Tables = append(n.demand.Tables, t.Table)
 			}
 		}
 		var refreshed <-chan struct{}
-		if !r.Stale && r.After == nil && len(n.demand.tables) > 0 {
+		if !r.Stale && r.After == nil && len(n.demand.Tables) > 0 {
 			refreshed = s.refresher.request() // it runs while the shards are asked
 		}
 		targets, err := n.targets(ctx, &r)
@@ -101,11 +102,11 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 		if n.unconfirmed, err = s.refresher.await(ctx, refreshed); err != nil {
 			return nil, err
 		}
-		n.demand.marks = targets
+		n.demand.Marks = targets
 		n.past = r.At != nil
 		definitions := s.comparer.compare(len(n.current) > 0)
 		began, waited := false, false
-		failed := s.tables.await(ctx, func() (cause func() error) {
+		failed := s.tables.Await(ctx, func() (cause func() error) {
 			if s.Catalog() != n.Catalog || (definitions != noDifferences && !s.comparer.isCurrent(definitions)) {
 				return nil
 			}
@@ -124,13 +125,13 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 			}
 			if !waited && !r.Stale {
 				waited = true
-				s.waiters.add(&n.demand)
+				s.waiters.Add(&n.demand)
 			}
 			t, obstacle := v.waitFor, v.obstacle
-			return func() error { return errUnavailable(t.def.Name, cmp.Or(obstacle, t.reason())) }
+			return func() error { return errUnavailable(t.Def.Name, cmp.Or(obstacle, t.Reason())) }
 		})
 		if waited {
-			s.waiters.remove(&n.demand)
+			s.waiters.Remove(&n.demand)
 		}
 		if err = cmp.Or(failed, err); err != nil {
 			return nil, err
@@ -152,13 +153,13 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 	}
 	o := n.store.o
 	targets := map[uint32]feed.Mark{}
-	for _, t := range n.demand.tables {
-		if len(t.lanes) == 0 { // the topic may just have been created through another node
-			if _, _, err := o.Router.Topic(ctx, []byte(t.plan.Topic)); err != nil {
+	for _, t := range n.demand.Tables {
+		if len(t.Lanes) == 0 { // the topic may just have been created through another node
+			if _, _, err := o.Router.Topic(ctx, []byte(t.Plan.Topic)); err != nil {
 				return nil, err
 			}
 		}
-		for shard := range t.lanes {
+		for shard := range t.Lanes {
 			if _, known := targets[shard]; known {
 				continue
 			}
@@ -189,9 +190,9 @@ func (n *Snapshot) markAt(ctx context.Context, shard uint32, past position.List)
 }
 
 // checkHistory rejects a position that a recovery or restore has invalidated, as a read does.
-func (n *Snapshot) checkHistory(ctx context.Context, t *table, p position.Position) error {
+func (n *Snapshot) checkHistory(ctx context.Context, t *tables.Table, p position.Position) error {
 	var history uint64
-	n.store.tables.inspect(func() { history = t.cursorIn(p.Shard).History })
+	n.store.tables.Inspect(func() { history = t.CursorIn(p.Shard).History })
 	if history == p.History {
 		return nil
 	}
@@ -211,33 +212,33 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 	if err := r.Begin(n.Catalog); err != nil {
 		return err
 	}
-	n.Aligned = v.exact || n.demand.isAligned()
+	n.Aligned = v.exact || n.demand.IsAligned()
 	n.Warnings = v.warnings
 	n.Leaderless = v.leaderless
-	n.published = n.store.tables.version()
+	n.published = n.store.tables.Version()
 	n.probes = n.store.prober.findings.count
-	for _, t := range n.demand.tables {
-		if len(t.lanes) == 0 {
-			n.MissingTopics = append(n.MissingTopics, t.plan.Topic)
+	for _, t := range n.demand.Tables {
+		if len(t.Lanes) == 0 {
+			n.MissingTopics = append(n.MissingTopics, t.Plan.Topic)
 		}
-		for _, l := range t.lanes {
+		for _, l := range t.Lanes {
 			if !r.Stale {
-				l.runner.expectQuery()
+				l.Runner.ExpectQuery()
 			}
 		}
 	}
 	n.key = r.Key
-	n.changes = countChanges(n.demand.tables, n.key)
-	n.Position = positionOf(n.demand.tables...)
+	n.changes = tables.CountChanges(n.demand.Tables, n.key)
+	n.Position = positionOf(n.demand.Tables...)
 	n.store.readers.Add(&n.reader)
 	return nil
 }
 
 // positionOf returns the position that all the tables have reached. The caller holds the read lock.
-func positionOf(some ...*table) (list position.List) {
+func positionOf(some ...*tables.Table) (list position.List) {
 	for _, t := range some {
-		for shard := range t.lanes {
-			c := t.cursorIn(shard)
+		for shard := range t.Lanes {
+			c := t.CursorIn(shard)
 			p := position.Position{Shard: shard, History: c.History, Offset: c.Offset}
 			i, found := slices.BinarySearchFunc(list, shard, func(p position.Position, shard uint32) int { return cmp.Compare(p.Shard, shard) })
 			if !found {
@@ -260,7 +261,7 @@ func (n *Snapshot) WaitChange(ctx context.Context) error {
 	}
 	s := n.store
 	for probes := n.probes; ; {
-		err := s.tables.await(ctx, func() func() error {
+		err := s.tables.Await(ctx, func() func() error {
 			if !n.hasOtherRows() && s.prober.findings.count == probes {
 				return ctx.Err
 			}
@@ -276,7 +277,7 @@ func (n *Snapshot) WaitChange(ctx context.Context) error {
 // HasChanged reports whether a running live query may now get other rows or warnings than those of the snapshot.
 func (n *Snapshot) HasChanged() (changed bool) {
 	definitions := n.store.comparer.compare(len(n.current) > 0)
-	n.store.tables.inspect(func() {
+	n.store.tables.Inspect(func() {
 		changed = n.hasOtherRows() || !slices.Equal(n.assess(true, definitions).warnings, n.Warnings)
 	})
 	return changed
@@ -284,8 +285,8 @@ func (n *Snapshot) HasChanged() (changed bool) {
 
 // hasOtherRows reports whether the tables have been written or the catalog has changed. The caller holds the read lock.
 func (n *Snapshot) hasOtherRows() bool {
-	isUnwatched := n.key != nil && n.key.isUnwatched() // a shared result has outlived the query that computed it
-	return isUnwatched || countChanges(n.demand.tables, n.key) != n.changes || n.store.Catalog() != n.Catalog
+	isUnwatched := n.key != nil && n.key.IsUnwatched() // a shared result has outlived the query that computed it
+	return isUnwatched || tables.CountChanges(n.demand.Tables, n.key) != n.changes || n.store.Catalog() != n.Catalog
 }
 
 // Precedes reports whether the snapshot has an earlier state of the store than another.
@@ -299,18 +300,18 @@ func (s *Store) Resolve(
 ) error {
 	_ = refreshMeta(ctx, s.o.Meta) // without a quorum, a misspelled name is still reported as such
 	views, _, _ := s.o.Meta.Resources(resource.KindView)
-	var wanted []definition
+	var wanted []tables.Definition
 	for i := range views {
-		if d, err := s.tables.definitionOf(&views[i]); err == nil && d.defines(name) && allowed(d.Name, d.Spec.Topic) {
+		if d, err := s.tables.DefinitionOf(&views[i]); err == nil && d.Defines(name) && allowed(d.Name, d.Spec.Topic) {
 			wanted = append(wanted, d)
 		}
 	}
-	request := s.reconciler.request()
+	request := s.reconciler.Request()
 	if len(wanted) == 0 { // the caller lists the tables, or suggests one
 		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 		defer cancel()
-		_ = s.tables.await(ctx, func() func() error {
-			if s.tables.outcome.request < request {
+		_ = s.tables.Await(ctx, func() func() error {
+			if s.tables.Outcome.Request < request {
 				return ctx.Err
 			}
 			return nil
@@ -318,14 +319,14 @@ func (s *Store) Resolve(
 		return nil
 	}
 	var failed error
-	err := s.tables.await(ctx, func() func() error {
+	err := s.tables.Await(ctx, func() func() error {
 		for i := range wanted {
 			want := &wanted[i]
-			if t := s.Catalog().Tables[want.Name]; t != nil && t.t.def.defines(name) {
+			if t := s.Catalog().Tables[want.Name]; t != nil && t.Table.Def.Defines(name) {
 				continue
 			}
-			current := s.tables.selectTables(want).current
-			if s.tables.outcome.request < request {
+			current := s.tables.SelectTables(want).Current
+			if s.tables.Outcome.Request < request {
 				return func() error { return errUnavailable(want.Name, "its table or an index is being created") }
 			}
 			if onStall != nil && s.isChangeStalled(current) {
@@ -334,11 +335,11 @@ func (s *Store) Resolve(
 					return nil
 				}
 			}
-			if cause := s.tables.outcome.errorOf(want.Name); cause != nil {
+			if cause := s.tables.Outcome.ErrorOf(want.Name); cause != nil {
 				failed = errUnavailable(want.Name, cause.Error())
-			} else if current != nil && !current.def.Serving {
-				return func() error { return errUnavailable(want.Name, current.reason()) }
-			} else if current != nil && len(current.indexBuilds()) > 0 {
+			} else if current != nil && !current.Def.Serving {
+				return func() error { return errUnavailable(want.Name, current.Reason()) }
+			} else if current != nil && len(current.IndexBuilds()) > 0 {
 				return func() error { return errUnavailable(want.Name, "an index is being created") }
 			}
 		}
@@ -350,8 +351,8 @@ func (s *Store) Resolve(
 // Corrupted reports that a query could not read the file at path. It returns once that file has been replaced, or ctx is
 // done.
 func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
-	_ = s.tables.await(ctx, func() func() error {
-		f := s.tables.file()
+	_ = s.tables.Await(ctx, func() func() error {
+		f := s.tables.File()
 		if f == nil || f.Path != path {
 			return nil
 		}
@@ -361,7 +362,7 @@ func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
 		} else if f.Check() == nil {
 			return nil
 		}
-		s.reconciler.wakeUp()
+		s.reconciler.Wake()
 		return func() error { return errors.Join(cause, ctx.Err()) }
 	})
 }
@@ -370,7 +371,7 @@ func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
 func (n *Snapshot) waitKeyChange(ctx context.Context) error {
 	s := n.store
 	for {
-		written, general := s.tables.keySignals(n.key)
+		written, general := s.tables.KeySignals(n.key)
 		if n.HasChanged() {
 			return nil
 		}
@@ -378,7 +379,7 @@ func (n *Snapshot) waitKeyChange(ctx context.Context) error {
 		case <-written:
 		case <-general:
 		case <-s.stopped:
-			return errClosed
+			return tables.ErrClosed
 		case <-ctx.Done():
 			return ctx.Err()
 		}

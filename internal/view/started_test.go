@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/apply/viewuse"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // startView applies and holds a build's definition of the view sums, and returns its stored name.
@@ -62,7 +62,7 @@ func TestUnusedViewObstructsNothing(t *testing.T) {
 
 		n.Stop()
 		n.Start()
-		if stored := (view.Scope{Catalog: n.store.CurrentCatalog()}).Stored("sums"); stored != next {
+		if stored := (tables.Scope{Catalog: n.store.CurrentCatalog()}).Stored("sums"); stored != next {
 			t.Errorf("after a restart, other clients read %s, want %s", stored, next)
 		}
 		c.serve(accounts(1, 1, 1))

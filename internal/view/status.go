@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // The values of ViewStatus.State.
@@ -28,12 +29,12 @@ const (
 // reporter describes the views for the health registry and the Views service.
 type reporter struct {
 	o      *Options
-	tables *tableSet
+	tables *tables.Set
 
 	problems atomic.Pointer[[]health.Problem]
 }
 
-func newReporter(o *Options, set *tableSet) *reporter {
+func newReporter(o *Options, set *tables.Set) *reporter {
 	r := &reporter{o: o, tables: set}
 	r.problems.Store(new([]health.Problem))
 	return r
@@ -43,34 +44,34 @@ func newReporter(o *Options, set *tableSet) *reporter {
 func (r *reporter) updateProblems(views []resource.Resource) {
 	var all []health.Problem
 	needed := r.neededViews(views)
-	r.tables.inspect(func() {
-		last := &r.tables.outcome
+	r.tables.Inspect(func() {
+		last := &r.tables.Outcome
 		for i := range views {
 			if !needed[views[i].Name] {
 				continue
 			}
-			if err := last.invalid[views[i].Name]; err != nil {
+			if err := last.Invalid[views[i].Name]; err != nil {
 				all = append(all, health.Problem{Code: health.ViewStopped, Subject: views[i].Name, Cause: err.Error()})
-			} else if last.failure != nil {
-				all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Cause: last.failure.Error(), Transient: true})
+			} else if last.Failure != nil {
+				all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Cause: last.Failure.Error(), Transient: true})
 			}
 		}
-		for _, t := range r.tables.list() {
-			if t.def.Successor || !needed[t.def.Name] { // nothing depends on it
+		for _, t := range r.tables.All() {
+			if t.Def.Successor || !needed[t.Def.Name] { // nothing depends on it
 				continue
 			}
-			all = append(all, r.tables.stateProblems(t)...)
-			for _, l := range t.lanes {
-				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
+			all = append(all, r.tables.StateProblems(t)...)
+			for _, l := range t.Lanes {
+				all = append(all, l.Stall.Problems(health.ViewStalled, t.Def.Name)...)
 			}
-			if err := t.indexingFailure(); err != nil {
-				all = append(all, health.Problem{Code: health.ViewStalled, Subject: t.def.Name, Cause: err.Error(), Transient: true})
+			if err := t.IndexingFailure(); err != nil {
+				all = append(all, health.Problem{Code: health.ViewStalled, Subject: t.Def.Name, Cause: err.Error(), Transient: true})
 			}
-			if warnings := notice.Texts(t.warnings()); len(warnings) > 0 && t.def.Serving {
-				p := health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")}
-				if t.plan.WithState {
+			if warnings := notice.Texts(t.Warnings()); len(warnings) > 0 && t.Def.Serving {
+				p := health.Problem{Code: health.ViewWarning, Subject: t.Def.Name, Cause: strings.Join(warnings, ". ")}
+				if t.Plan.WithState {
 					p.Remedy = "check that the view's definition fits its state version, and that a build of that version " +
-						"reads all events; see gesta views describe " + t.def.Name
+						"reads all events; see gesta views describe " + t.Def.Name
 				}
 				all = append(all, p)
 			}
@@ -81,7 +82,7 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 
 // neededViews returns the stored names of the views whose problems matter.
 func (r *reporter) neededViews(views []resource.Resource) map[string]bool {
-	catalog := r.tables.catalog()
+	catalog := r.tables.Catalog()
 	needed := map[string]bool{}
 	for i := range views {
 		if !views[i].IsUnusedView() && !catalog.IsIdle(views[i].Name) {
@@ -95,7 +96,7 @@ func (r *reporter) neededViews(views []resource.Resource) map[string]bool {
 // the check detects that itself.
 func (r *reporter) healthCheck() []health.Problem {
 	all := slices.Clone(*r.problems.Load())
-	if since, cause, stalled := r.tables.stalledWrite(); stalled {
+	if since, cause, stalled := r.tables.StalledWrite(); stalled {
 		views, _, _ := r.o.Meta.Resources(resource.KindView)
 		for _, name := range slices.Sorted(maps.Keys(r.neededViews(views))) {
 			all = append(all, health.Problem{Code: health.ViewStalled, Subject: name, Since: since, Cause: cause})
@@ -109,7 +110,7 @@ func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gest
 	_ = refreshMeta(ctx, r.o.Meta) // the status is most needed when there is no quorum
 	views, _, _ := r.o.Meta.Resources(resource.KindView)
 	list := &gestav1.ListViewsResponse{}
-	defaults := defaultViews(views, r.o.States)
+	defaults := tables.DefaultViews(views, r.o.States)
 	measuredBy := measureDeadline(ctx)
 	for i := range views {
 		view := &views[i]
@@ -143,49 +144,49 @@ func listedName(view *resource.Resource, defaults map[string]*resource.Resource,
 }
 
 // state returns the part of a view's status that needs no I/O, and its serving table, if any.
-func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) {
-	want, err := r.tables.definitionOf(view)
+func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *tables.Table) {
+	want, err := r.tables.DefinitionOf(view)
 	m := &gestav1.ViewStatus{View: view.Name, Node: r.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
-	var serving *table
-	isChecking := want.deployment(r.o.States).IsCheckingFold
-	r.tables.inspect(func() {
-		chosen := r.tables.selectTables(&want)
-		current := chosen.current
-		serving = chosen.serving
-		err = cmp.Or(err, r.tables.outcome.errorOf(view.Name))
+	var serving *tables.Table
+	isChecking := want.Deployment(r.o.States).IsCheckingFold
+	r.tables.Inspect(func() {
+		chosen := r.tables.SelectTables(&want)
+		current := chosen.Current
+		serving = chosen.Serving
+		err = cmp.Or(err, r.tables.Outcome.ErrorOf(view.Name))
 		if serving != nil {
-			ofStates := r.tables.stateWarnings(serving)
-			m.Warnings = slices.Concat(notice.Texts(serving.warnings()), notice.Texts(ofStates), chosen.notes())
+			ofStates := r.tables.StateWarnings(serving)
+			m.Warnings = slices.Concat(notice.Texts(serving.Warnings()), notice.Texts(ofStates), chosen.Notes())
 		}
-		if serving != nil && serving.hasStates() {
-			version := serving.version()
+		if serving != nil && serving.HasStates() {
+			version := serving.Version()
 			m.StateVersion = &version
 		}
 		if current == nil {
 			return
 		}
-		err, m.BuildProgress = cmp.Or(err, current.cause()), 1
-		switch d := &current.def; {
-		case !current.built():
-			m.Reason, m.BuildProgress = current.reason(), current.fraction()
+		err, m.BuildProgress = cmp.Or(err, current.Cause()), 1
+		switch d := &current.Def; {
+		case !current.IsBuilt():
+			m.Reason, m.BuildProgress = current.Reason(), current.Fraction()
 		case isChecking:
-			m.Reason = foldCheckReason
-		case !d.Serving || d.Name != want.Name || !current.hasIndexesOf(&want.Spec):
-			m.Reason, err = "updating its table and indexes", cmp.Or(err, r.o.CheckSpace(), current.indexingFailure())
+			m.Reason = tables.FoldCheckReason
+		case !d.Serving || d.Name != want.Name || !current.HasIndexesOf(&want.Spec):
+			m.Reason, err = "updating its table and indexes", cmp.Or(err, r.o.CheckSpace(), current.IndexingFailure())
 		default:
 			m.State, m.Reason = stateReady, ""
 		}
 	})
-	missing, lacksHandler := errors.AsType[missingVersionError](err)
+	missing, lacksHandler := errors.AsType[tables.MissingVersionError](err)
 	switch {
-	case !lacksHandler || !missing.started:
-	case slices.Contains(want.deployment(r.o.States).StateVersions, missing.version): // it has attached since the attempt
+	case !lacksHandler || !missing.Started:
+	case slices.Contains(want.Deployment(r.o.States).StateVersions, missing.Version): // it has attached since the attempt
 		err = nil
 		if m.State == stateBuilding {
 			m.Reason = "building"
 		}
 	default: // this is normal during a start, so it needs no remedy
-		err = fmt.Errorf("it needs states from a handler with state version %d", missing.version)
+		err = fmt.Errorf("it needs states from a handler with state version %d", missing.Version)
 	}
 	if err != nil {
 		m.State, m.Reason = stateStalled, err.Error()
@@ -202,14 +203,14 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource, measured
 	}
 	r.addUsage(ctx, m, serving, measuredBy)
 	var reached position.List
-	var source caveat
-	r.tables.inspect(func() {
+	var source tables.Caveat
+	r.tables.Inspect(func() {
 		reached = positionOf(serving)
-		source = serving.currentCaveat(nil)
+		source = serving.CurrentCaveat(nil)
 	})
-	if source.text != "" { // the state and the lag concern only the log
-		m.Reason = cmp.Or(m.Reason, source.text)
-		m.Warnings = append(m.Warnings, differsFromTable(resource.PlainViewName(view.Name), source.text).Text)
+	if source.Text != "" { // the state and the lag concern only the log
+		m.Reason = cmp.Or(m.Reason, source.Text)
+		m.Warnings = append(m.Warnings, tables.DiffersFromTable(resource.PlainViewName(view.Name), source.Text).Text)
 	}
 	for _, p := range reached {
 		end, err := r.o.Feed.End(ctx, p.Shard, true)
@@ -236,11 +237,11 @@ func measureDeadline(ctx context.Context) time.Time {
 }
 
 // addUsage adds the size of a table to its status. It reads only the rows with errors.
-func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table, measuredBy time.Time) {
+func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *tables.Table, measuredBy time.Time) {
 	wait, cancel := context.WithDeadline(ctx, measuredBy)
 	defer cancel()
-	err := r.tables.await(wait, func() func() error {
-		rows, bytes, isKnown := t.measuredSize()
+	err := r.tables.Await(wait, func() func() error {
+		rows, bytes, isKnown := t.MeasuredSize()
 		if !isKnown {
 			return wait.Err
 		}
@@ -250,5 +251,5 @@ func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table
 	if err != nil {
 		m.Warnings = append(m.Warnings, "its rows and size are reported as 0 until this node has counted them")
 	}
-	m.ErrorRows = r.tables.countErrors(ctx, t)
+	m.ErrorRows = r.tables.CountErrors(ctx, t)
 }

@@ -1,9 +1,11 @@
-// Package view maintains the tables of views in a SQLite file, on every node, and coordinates the queries that read them.
-// The tables are a function of the retained log, so the file can be deleted at any time.
+// Package view gives queries a consistent snapshot of the views, and reports their status. Every node keeps the views'
+// tables in a SQLite file. They are a function of the retained log, so the file can be deleted at any time.
 //
-// Start with DESIGN.md, which lists the parts and their locks. reconcile.go turns resources into tables, runner.go
-// follows the log, mapping.go turns events into rows, removals.go and wipe.go apply deletions, and snapshot.go has the
-// interface for queries. The package neither runs nor authorizes queries.
+// [Store.Snapshot] guarantees that a query sees the requested position under the current definitions, or receives a
+// warning or an error that says why not; freshness.go has the rule. The package neither runs nor authorizes queries.
+//
+// [Open] connects the packages that do the remaining work: maintain, tables, indexes, rowmap and dbfile. Start with
+// DESIGN.md, which describes them and their locks.
 package view
 
 import (
@@ -21,11 +23,13 @@ import (
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/maintain"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // Meta is the cluster's metadata.
 type Meta interface {
-	resources
+	tables.Resources
 	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
 	// IsSoleVoter reports whether Refresh has nothing to wait for, and HasLeader whether this node knows the leader.
@@ -49,13 +53,13 @@ type Options struct {
 	Feed     *feed.Feed
 	Coverage *coveragelog.Log
 	Schemas  func() event.SchemaView
-	States   States
+	States   maintain.States
 	// CheckSpace returns an error while views must not grow, so that the log keeps the remaining disk space.
 	CheckSpace func() error
 	Peers      peer.Broadcaster
 	Health     *health.Registry
 	Logger     *slog.Logger
-	Batching   Batching
+	Batching   maintain.Batching
 }
 
 // Store maintains this node's views. It is safe for concurrent use. It only connects the parts that do the work and
@@ -65,34 +69,34 @@ type Store struct {
 	stop    context.CancelFunc
 	stopped chan struct{}
 
-	tables     *tableSet
+	tables     *tables.Set
 	dir        *dbfile.Dir
 	readers    *dbfile.Readers
-	waiters    *waiters
+	waiters    *tables.Waiters
 	refresher  *refresher
 	comparer   *comparer
 	prober     *prober
 	reporter   *reporter
-	reconciler *reconciler
+	reconciler *maintain.Reconciler
 }
 
 // Open starts to maintain the views. It never fails: problems with the file are reported by queries and as health problems.
 func Open(o Options) *Store {
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Store{o: &o, stop: stop, stopped: make(chan struct{})}
-	s.tables = newTableSet(tableOptions{
+	s.tables = tables.NewSet(tables.Options{
 		Meta: o.Meta, Topic: o.Topic, Coverage: o.Coverage, Schemas: o.Schemas, States: o.States, CheckSpace: o.CheckSpace,
 		Health: o.Health, Logger: o.Logger, Stopped: s.stopped,
 		Probes: func() uint64 { return s.prober.findings.count }, Warnings: s.staleWarnings,
 	})
 	s.readers = &dbfile.Readers{}
 	s.dir = &dbfile.Dir{Path: o.Dir, Node: o.Node, Cluster: o.Cluster, Logger: o.Logger, Readers: s.readers}
-	s.waiters = &waiters{}
+	s.waiters = &tables.Waiters{}
 	s.refresher = &refresher{meta: o.Meta, wake: make(chan struct{}, 1), stopped: s.stopped}
 	s.comparer = &comparer{o: s.o, tables: s.tables, refresher: s.refresher}
 	s.prober = &prober{feed: o.Feed, tables: s.tables, refresher: s.refresher}
 	s.reporter = newReporter(s.o, s.tables)
-	s.reconciler = newReconciler(maintainOptions{
+	s.reconciler = maintain.NewReconciler(maintain.Options{
 		Meta: o.Meta, Router: o.Router, Topic: o.Topic, Feed: o.Feed, Coverage: o.Coverage, States: o.States,
 		CheckSpace: o.CheckSpace, Logger: o.Logger, Batching: o.Batching,
 		Dir: s.dir, Tables: s.tables, Waiters: s.waiters,
@@ -103,7 +107,7 @@ func Open(o Options) *Store {
 			s.comparer.expireDifferences()
 		},
 	})
-	s.reconciler.resume(ctx) // at once, because stale queries must not wait for a quorum
+	s.reconciler.Resume(ctx) // at once, because stale queries must not wait for a quorum
 	unregister := o.Health.Register(func() []health.Problem {
 		return append(s.reporter.healthCheck(), s.dir.HealthCheck()...)
 	})
@@ -115,7 +119,7 @@ func Open(o Options) *Store {
 		for range maxRefreshes {
 			refreshers.Go(func() { s.refresher.run(ctx) })
 		}
-		s.reconciler.run(ctx)
+		s.reconciler.Run(ctx)
 	}()
 	return s
 }
@@ -130,30 +134,30 @@ func (s *Store) Close() {
 }
 
 // CurrentCatalog is like Catalog, but does not lag behind this node's metadata in what the plain names refer to.
-func (s *Store) CurrentCatalog() *Catalog {
-	s.tables.updateStartedViews()
+func (s *Store) CurrentCatalog() *tables.Catalog {
+	s.tables.UpdateStartedViews()
 	return s.Catalog()
 }
 
 // Erased reports which removals this node's files reflect.
 func (s *Store) Erased() (all []retention.ViewProgress) {
-	s.tables.inspect(func() {
+	s.tables.Inspect(func() {
 		if !s.dir.IsClean() {
 			all = append(all, retention.ViewProgress{})
 		}
-		all = append(all, s.tables.erased()...)
+		all = append(all, s.tables.Erased()...)
 	})
 	return all
 }
 
 // WatchKey returns the watch of a key, for Request.Key. The caller must pass it to UnwatchKey.
-func (s *Store) WatchKey(key string) *KeyWatch { return s.tables.WatchKey(key) }
+func (s *Store) WatchKey(key string) *tables.KeyWatch { return s.tables.WatchKey(key) }
 
 // UnwatchKey undoes WatchKey.
-func (s *Store) UnwatchKey(w *KeyWatch) { s.tables.UnwatchKey(w) }
+func (s *Store) UnwatchKey(w *tables.KeyWatch) { s.tables.UnwatchKey(w) }
 
 // staleWarnings returns the warnings of a stale query of one table. The caller holds the lock.
-func (s *Store) staleWarnings(t *table) []notice.Notice {
-	alone := &Snapshot{store: s, demand: demand{tables: []*table{t}}, stale: true}
+func (s *Store) staleWarnings(t *tables.Table) []notice.Notice {
+	alone := &Snapshot{store: s, demand: tables.Demand{Tables: []*tables.Table{t}}, stale: true}
 	return alone.assess(true, noDifferences).warnings
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 func TestColumnTypes(t *testing.T) {
@@ -305,7 +306,7 @@ func TestErasureWaitsForReader(t *testing.T) {
 		interrupted := make(chan struct{})
 		interrupt := sync.OnceFunc(func() { close(interrupted) })
 		snapshot, err := n.store.Snapshot(t.Context(), view.Request{
-			Views: []string{"v"}, Begin: func(*view.Catalog) error { return conn.Exec("begin; select * from v") }, Interrupt: func(error) { interrupt() },
+			Views: []string{"v"}, Begin: func(*tables.Catalog) error { return conn.Exec("begin; select * from v") }, Interrupt: func(error) { interrupt() },
 		})
 		c.must(err)
 		_, err = c.db.Erase(t.Context(), "t", []string{"a"}, client.EraseOptions{Now: true})

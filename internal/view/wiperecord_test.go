@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // A recovery reuses entry indexes. The node crashes after it has dropped a table of the old history, and before the wipe.
@@ -64,7 +65,7 @@ func TestFirstWipeEndsReadersOnlyForAnErasure(t *testing.T) {
 		var interrupted atomic.Bool
 		snapshot, err := n.store.Snapshot(t.Context(), view.Request{
 			Stale:     true,
-			Begin:     func(*view.Catalog) error { return nil },
+			Begin:     func(*tables.Catalog) error { return nil },
 			Interrupt: func(error) { interrupted.Store(true) },
 		})
 		c.must(err)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/internal/view/pages"
 )
 
@@ -44,7 +44,7 @@ func TestBuildYieldsOnlyToQueries(t *testing.T) {
 }
 
 func TestDropOfLongRowsYieldsAfterFewPages(t *testing.T) {
-	withBatching(t, view.Batching{LargePages: 4}, func(t *testing.T, c *cluster, n *member) {
+	withBatching(t, maintain.Batching{LargePages: 4}, func(t *testing.T, c *cluster, n *member) {
 		c.apply(otherView + "\n---\n" + textView("indexes: [[text]]"))
 		c.putTexts("short", 20)
 		c.putLongTexts(2)

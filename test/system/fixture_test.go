@@ -23,7 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/test/system/model"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -41,7 +41,7 @@ const (
 
 // startViews makes views index and drop even a single row in batches, which later steps overlap.
 func startViews(h *node.ViewHost) (node.ViewService, error) {
-	return viewnode.StartWith(h, view.Batching{LargePages: 1, StepRows: 1, Pause: 50 * time.Millisecond})
+	return viewnode.StartWith(h, maintain.Batching{LargePages: 1, StepRows: 1, Pause: 50 * time.Millisecond})
 }
 
 var quiet = slog.New(slog.DiscardHandler)

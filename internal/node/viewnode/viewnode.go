@@ -6,14 +6,15 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/internal/view/query"
 )
 
 // Start starts to maintain a node's views, and registers their services. It is the argument of node.WithViews.
-func Start(h *node.ViewHost) (node.ViewService, error) { return StartWith(h, view.Batching{}) }
+func Start(h *node.ViewHost) (node.ViewService, error) { return StartWith(h, maintain.Batching{}) }
 
 // StartWith is like Start, with other sizes of batches.
-func StartWith(h *node.ViewHost, batching view.Batching) (node.ViewService, error) {
+func StartWith(h *node.ViewHost, batching maintain.Batching) (node.ViewService, error) {
 	store := view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
 		Schemas: h.Schemas, States: h.States, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,

@@ -11,10 +11,10 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/indexes"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 var (
@@ -157,7 +157,7 @@ func isWrite(sql string) bool {
 }
 
 // createEmpty returns the statements that create tables with the names and columns of a view's.
-func createEmpty(t *view.Table) string {
+func createEmpty(t *tables.Entry) string {
 	sql := rowmap.CreateTable(sqlite.Quote(t.Name), t.Columns) + ";"
 	if len(t.Search) > 0 {
 		sql += indexes.CreateSearch(sqlite.Quote(t.Name+"_search"), t.Search)
@@ -165,7 +165,7 @@ func createEmpty(t *view.Table) string {
 	return sql
 }
 
-func columnNames(t *view.Table) (names []string) {
+func columnNames(t *tables.Entry) (names []string) {
 	for _, c := range t.Columns {
 		names = append(names, c.Name)
 	}

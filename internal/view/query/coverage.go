@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // This file warns about a past that the log does not cover. The snapshot has the warnings about the present.
@@ -24,7 +24,7 @@ const maxUncoveredTopics = 5
 
 // columnRead is a column of a view that a statement reads. The name is in lower case.
 type columnRead struct {
-	table *view.Table
+	table *tables.Entry
 	name  string
 }
 
@@ -35,7 +35,7 @@ type topicShard struct {
 }
 
 // addRead records the use of a column. t is nil unless the column is a view's.
-func (s *statement) addRead(t *view.Table, column string) {
+func (s *statement) addRead(t *tables.Entry, column string) {
 	if t == nil {
 		return
 	}
@@ -61,18 +61,18 @@ func (s *statement) addJoinedReads() {
 }
 
 // readsOf returns a function that reports whether the statement may read a column of a table.
-func (s *statement) readsOf(t *view.Table) func(column string) bool {
+func (s *statement) readsOf(t *tables.Entry) func(column string) bool {
 	return func(column string) bool { return s.joinsNaturally || s.reads[columnRead{t, strings.ToLower(column)}] }
 }
 
 // readsVersionTimes reports whether a table is a history table whose times the statement may read.
-func (s *statement) readsVersionTimes(t *view.Table) bool {
+func (s *statement) readsVersionTimes(t *tables.Entry) bool {
 	reads := s.readsOf(t)
 	return t.HistoryOf != nil && (reads("valid_from") || reads("valid_to") || reads("recorded"))
 }
 
 // readsVersionBounds is like readsVersionTimes, but includes the offsets.
-func (s *statement) readsVersionBounds(t *view.Table) bool {
+func (s *statement) readsVersionBounds(t *tables.Entry) bool {
 	reads := s.readsOf(t)
 	return s.readsVersionTimes(t) || t.HistoryOf != nil && (reads("_from") || reads("_to"))
 }
@@ -113,7 +113,7 @@ func (x *execution) checkViewCoverage() (err error) {
 	return nil
 }
 
-func (x *execution) checkPastView(t *view.Table) error {
+func (x *execution) checkPastView(t *tables.Entry) error {
 	defer x.pause()()
 	if len(t.Shards()) == 0 {
 		return x.checkLog("view", t.Name, router.FirstShard)
@@ -151,7 +151,7 @@ func (x *execution) checkLog(kind, name string, shard uint32) error {
 }
 
 // checkHistoryTable checks a history table, whose conditions can select any time.
-func (x *execution) checkHistoryTable(t *view.Table) error {
+func (x *execution) checkHistoryTable(t *tables.Entry) error {
 	x.warnOnce(t.CheckPastColumns(0, x.statement.readsOf(t))...)
 	selectsAny := x.statement.selectsAnyVersionTime && x.statement.readsVersionBounds(t)
 	if !selectsAny && !x.statement.readsVersionTimes(t) {
@@ -183,7 +183,7 @@ func (x *execution) checkHistoryTable(t *view.Table) error {
 // checkVersionTime checks the times by which the statement selects versions of a captured table. They are zero if they are
 // unknown. A running statement warns only once.
 func (x *execution) checkVersionTime(topic string, first, last time.Time) {
-	i := slices.IndexFunc(x.statement.views, func(t *view.Table) bool {
+	i := slices.IndexFunc(x.statement.views, func(t *tables.Entry) bool {
 		return t.HistoryOf != nil && t.Topic == topic && len(t.Shards()) > 0
 	})
 	if i < 0 {

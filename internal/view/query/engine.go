@@ -27,6 +27,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // Options configures an Engine.
@@ -224,7 +225,7 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller, in *gestav1.
 	defer cancel()
 	// Every view has a key, so this waits for all new views. Without a quorum, list what the node has.
 	_ = q.awaitName(refresh, own, "key")
-	scope := view.Scope{Catalog: e.Views.Catalog(), Own: own}
+	scope := tables.Scope{Catalog: e.Views.Catalog(), Own: own}
 	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName, PrimaryKey: []string{"topic", "key", "offset"}}}
 	for _, c := range eventColumns {
 		if c.Hidden {
@@ -258,7 +259,7 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller, in *gestav1.
 }
 
 // keyOf returns the topic whose keys a column holds, if it is the key of a view.
-func keyOf(t *view.Table, column string) string {
+func keyOf(t *tables.Entry, column string) string {
 	if t == nil || column != "key" {
 		return ""
 	}

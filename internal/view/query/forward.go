@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/peer"
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // A query that reads a view which this node has not built, or which is stalled here, is sent to the other nodes in turn,
@@ -93,7 +93,7 @@ func (q *request) mayGiveUp() bool {
 
 // checkBuilt returns errUnbuilt if the query is not to wait for the build of one of its views.
 func (x *execution) checkBuilt() error {
-	isBuilding := func(t *view.Table) bool { return !t.IsBuilt() }
+	isBuilding := func(t *tables.Entry) bool { return !t.IsBuilt() }
 	if slices.ContainsFunc(x.statement.views, isBuilding) && x.mayGiveUp() {
 		return errUnbuilt
 	}

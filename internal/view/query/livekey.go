@@ -4,14 +4,14 @@ import (
 	"strconv"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/tables"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
 // keyLookup is the only key that a live query reads, and its table.
 type keyLookup struct {
 	table string
-	watch *view.KeyWatch
+	watch *tables.KeyWatch
 }
 
 // watchKey sets x.lookup if the statement reads only one key. The first execution of a live query calls it before it
@@ -46,7 +46,7 @@ func (x *execution) keyText(l typing.Lookup) (string, bool) {
 
 // keyWatch returns view.Request.Key. It is nil for a full-text table, whose ranks depend on other keys, and for a history
 // table, whose warnings do.
-func (x *execution) keyWatch() *view.KeyWatch {
+func (x *execution) keyWatch() *tables.KeyWatch {
 	views := x.statement.views
 	if x.lookup == nil || len(views) != 1 || views[0].Name != x.lookup.table || views[0].HistoryOf != nil {
 		return nil

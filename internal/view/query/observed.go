@@ -9,8 +9,8 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 //
 // The samples include earlier writes if the views catch up within refreshTimeout. A view that cannot be read in time
 // gets no observed types, so that it does not prevent the listing of the others.
-func (q *request) observeTypes(ctx context.Context, scope view.Scope, tables []*gestav1.Table) {
+func (q *request) observeTypes(ctx context.Context, scope tables.Scope, tables []*gestav1.Table) {
 	timeout := sampleTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/2)

@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // A query of the past resolves its time to one offset for each shard. It reads events up to that offset, and the versions
@@ -108,7 +108,7 @@ func (x *execution) pastRows(table string) (string, error) {
 
 // checkOnlyPast verifies that the edited statement reads no column of the current rows. It does not depend on the parser.
 func (x *execution) checkOnlyPast() error {
-	var current *view.Table
+	var current *tables.Entry
 	stmt := x.prepareVariant(x.statement.sql, func(a sqlite.Access) error {
 		if v := x.scope.Owner(a.Table); v != nil && v.HistoryOf == nil && a.Column != "" {
 			current = v

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 const (
@@ -25,14 +25,14 @@ const (
 
 // noViews is the catalog of statements that read no view. SQLite would start a read transaction on the file for them too,
 // which an erasure would have to wait for.
-var noViews = &view.Catalog{}
+var noViews = &tables.Catalog{}
 
 // conn is a connection to the views of one catalog.
 type conn struct {
 	*sqlite.Conn
-	catalog *view.Catalog
+	catalog *tables.Catalog
 	// owner returns the view to which a table of this database belongs.
-	owner func(table string) *view.Table
+	owner func(table string) *tables.Entry
 	plain *plainSchema // nil until a statement needs it
 	// begin holds a read transaction open from its first row until it is reset.
 	begin         *sqlite.Stmt
@@ -43,7 +43,7 @@ type conn struct {
 }
 
 // openConn opens the catalog's file or, if it has none, a database in memory.
-func (e *Engine) openConn(catalog *view.Catalog) (*conn, error) {
+func (e *Engine) openConn(catalog *tables.Catalog) (*conn, error) {
 	db, err := sqlite.OpenSandbox(cmp.Or(catalog.Path, sqlite.Memory), e.sandboxLimits())
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func newPool(e *Engine) *pool {
 }
 
 // closeIdle closes the idle connections to all catalogs but those to keep.
-func (p *pool) closeIdle(keep ...*view.Catalog) {
+func (p *pool) closeIdle(keep ...*tables.Catalog) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = slices.DeleteFunc(p.idle, func(c *conn) bool {
@@ -152,7 +152,7 @@ func (p *pool) close() {
 }
 
 // takeIdle returns nil if no connection to the catalog is idle. The caller must have a slot.
-func (p *pool) takeIdle(catalog *view.Catalog) *conn {
+func (p *pool) takeIdle(catalog *tables.Catalog) *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, c := range slices.Backward(p.idle) {
@@ -165,7 +165,7 @@ func (p *pool) takeIdle(catalog *view.Catalog) *conn {
 }
 
 // tryGet returns an idle connection without waiting, or nil.
-func (p *pool) tryGet(catalog *view.Catalog) (c *conn) {
+func (p *pool) tryGet(catalog *tables.Catalog) (c *conn) {
 	select {
 	case p.slots <- struct{}{}:
 		if c = p.takeIdle(catalog); c == nil {
@@ -177,7 +177,7 @@ func (p *pool) tryGet(catalog *view.Catalog) (c *conn) {
 }
 
 // get waits for a connection.
-func (p *pool) get(ctx context.Context, catalog *view.Catalog) (*conn, error) {
+func (p *pool) get(ctx context.Context, catalog *tables.Catalog) (*conn, error) {
 	errBusy := func() error {
 		return errs.New(errs.Busy, "this node is already running %d queries, a fixed limit; retry later, or use another node", cap(p.slots)).With("limit", "query_concurrency")
 	}

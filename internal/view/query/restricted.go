@@ -8,15 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // A view is restricted for a caller who may query it but may not read its topic. That caller sees only the current rows
 // of the current definition. The column _error is NULL, because it may quote fields that the view omits.
 
 // mayQuery reports whether the caller may use a table.
-func (q *request) mayQuery(t *view.Table) bool {
+func (q *request) mayQuery(t *tables.Entry) bool {
 	if t.HistoryOf != nil {
 		return q.mayRead(t.Topic)
 	}
@@ -40,10 +40,10 @@ func (q *request) mayShare(s *statement) bool {
 	return true
 }
 
-func (s *statement) restricts(t *view.Table) bool { return slices.Contains(s.restricted, t.Stored) }
+func (s *statement) restricts(t *tables.Entry) bool { return slices.Contains(s.restricted, t.Stored) }
 
 // permission returns the permission with which the statement reads one of its views.
-func (q *request) permission(s *statement, t *view.Table) (authz.Action, []byte) {
+func (q *request) permission(s *statement, t *tables.Entry) (authz.Action, []byte) {
 	if s.restricts(t) || q.wouldRestrict(t) {
 		return authz.Query, []byte(t.Name)
 	}
@@ -51,7 +51,7 @@ func (q *request) permission(s *statement, t *view.Table) (authz.Action, []byte)
 }
 
 // wouldRestrict reports whether only permissive mode lets the caller read a view's topic, while the rules allow the query.
-func (q *request) wouldRestrict(t *view.Table) bool {
+func (q *request) wouldRestrict(t *tables.Entry) bool {
 	if t.HistoryOf != nil || q.at != nil || q.Gateway.WouldAllow(q.caller, authz.Read, []byte(t.Topic)) {
 		return false
 	}

@@ -14,13 +14,14 @@ import (
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // execution is one attempt to run a query.
 type execution struct {
 	*request
-	catalog *view.Catalog
-	scope   view.Scope // set only if the statement is not cached
+	catalog *tables.Catalog
+	scope   tables.Scope // set only if the statement is not cached
 	send    func(*gestav1.QueryResponse) error
 	sent    bool
 	// oversized is set if compiling the statement takes more than maxCompileBytes.
@@ -140,7 +141,7 @@ func (x *execution) begin(ctx context.Context) (err error) {
 		Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel,
 		Current: x.statement.restricted, Key: x.keyWatch(), BeforeWait: x.beforeWait,
 	}
-	r.Begin = func(c *view.Catalog) error {
+	r.Begin = func(c *tables.Catalog) error {
 		if c != x.catalog {
 			return errRestart
 		}

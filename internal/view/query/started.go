@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/tables"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
@@ -21,7 +21,7 @@ import (
 type plainSchema struct {
 	*conn
 	tables  string
-	created map[*view.Table]bool
+	created map[*tables.Entry]bool
 }
 
 // plainConn returns a connection on which the tables that the statement may name have their plain names. It belongs to
@@ -35,7 +35,7 @@ func (x *execution) plainConn() (*conn, error) {
 			return nil, err
 		}
 		opened.owner = x.scope.Owner
-		c.plain = &plainSchema{conn: opened, tables: x.tables, created: map[*view.Table]bool{}}
+		c.plain = &plainSchema{conn: opened, tables: x.tables, created: map[*tables.Entry]bool{}}
 	}
 	sql := strings.ToLower(x.sql)
 	for t := range x.scope.Tables {
@@ -105,7 +105,7 @@ func (x *execution) substitute(s *statement) error {
 	return nil
 }
 
-func isStarted(t *view.Table) bool { return t.Stored != t.Name }
+func isStarted(t *tables.Entry) bool { return t.Stored != t.Name }
 
 // withPlainNames replaces the stored names in one of SQLite's messages.
 func (x *execution) withPlainNames(message string) string {
@@ -120,7 +120,7 @@ func (x *execution) withPlainNames(message string) string {
 // awaitName calls view.Store.Resolve for the definitions that the caller's plain names refer to.
 func (q *request) awaitName(ctx context.Context, own map[string]string, name string) error {
 	return q.Views.Resolve(ctx, name, func(stored, topic string) bool {
-		scope := view.Scope{Catalog: q.Views.CurrentCatalog(), Own: own}
+		scope := tables.Scope{Catalog: q.Views.CurrentCatalog(), Own: own}
 		return scope.Stored(resource.PlainViewName(stored)) == stored && q.mayQueryView(stored, topic)
 	}, q.onStall)
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
 // The statement cache is emptied when it is full. Long statements are rarely repeated.
@@ -29,12 +29,12 @@ const (
 // statement is what is known about valid SQL before it runs. It is immutable, and shared by the callers who have the same
 // access to its views.
 type statement struct {
-	catalog *view.Catalog
+	catalog *tables.Catalog
 	// sql is the text to run; see types.go and counts.go.
 	sql        string
 	columns    []*gestav1.Column
 	parameters []string
-	views      []*view.Table
+	views      []*tables.Entry
 	names      []string // the stored names of views
 	restricted []string // the stored names of the restricted views; see restricted.go
 	events     bool
@@ -58,26 +58,26 @@ type statement struct {
 	// untypedColumns lists the columns without a type, with what sql assumes about their values.
 	untypedColumns []viewColumn
 	// sourceTypes is what sql assumes about the captured views, and checks is typing.Statement.Checks.
-	sourceTypes []view.SourceTypes
+	sourceTypes []tables.SourceTypes
 	checks      []string
 }
 
 type viewColumn struct {
-	table                           *view.Table
+	table                           *tables.Entry
 	index                           int
 	onlyText, hasInt64, onlyNumbers bool
 	notations                       sqlite.Notations
 }
 
 // viewColumnOf returns the kinds of values that a column has held so far.
-func viewColumnOf(t *view.Table, index int) viewColumn {
+func viewColumnOf(t *tables.Entry, index int) viewColumn {
 	hasInt64, onlyNumbers := t.HasInt64(index)
 	return viewColumn{t, index, t.HasOnlyText(index), hasInt64, onlyNumbers, t.Notations(index)}
 }
 
 // isOutdated reports whether the statement must be compiled again, because a column has a new type or kind of value.
 func (s *statement) isOutdated() bool {
-	if slices.ContainsFunc(s.sourceTypes, view.SourceTypes.IsOutdated) {
+	if slices.ContainsFunc(s.sourceTypes, tables.SourceTypes.IsOutdated) {
 		return true
 	}
 	return slices.ContainsFunc(s.untypedColumns, func(c viewColumn) bool {
@@ -117,7 +117,7 @@ func (s *statement) addAccess(a sqlite.Access) {
 	s.counts = s.counts || a.Function == "count"
 }
 
-func (s *statement) addView(t *view.Table) {
+func (s *statement) addView(t *tables.Entry) {
 	if !slices.Contains(s.views, t) {
 		s.views, s.names = append(s.views, t), append(s.names, t.Stored)
 	}
@@ -198,7 +198,7 @@ func (x *execution) analyze(wait context.Context) (*statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.scope = view.Scope{Catalog: x.catalog, Own: own}
+	x.scope = tables.Scope{Catalog: x.catalog, Own: own}
 	if x.conn, err = x.pool.get(wait, x.catalog); err != nil {
 		return nil, err
 	}

@@ -12,9 +12,9 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/notice"
-	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/tables"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
@@ -157,8 +157,8 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 		for i, c := range t.Columns {
 			indexed := c.Name == "key" || slices.ContainsFunc(t.Indexes, func(index []string) bool { return index[0] == c.Name })
 			add(c.Name, c.Type, indexed, typing.NumericKey)
-			columns[i].FewNulls = t.Nulls(i) == view.FewNulls
-			columns[i].MostlyNulls = t.Nulls(i) == view.MostlyNulls
+			columns[i].FewNulls = t.Nulls(i) == tables.FewNulls
+			columns[i].MostlyNulls = t.Nulls(i) == tables.MostlyNulls
 			if c.Type == "" {
 				assumed := x.assume(t, i)
 				columns[i].OnlyText = assumed.onlyText
@@ -205,7 +205,7 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 }
 
 // assume returns the kinds of values in a column, and makes the statement depend on them.
-func (x *execution) assume(t *view.Table, column int) viewColumn {
+func (x *execution) assume(t *tables.Entry, column int) viewColumn {
 	assumed := viewColumnOf(t, column)
 	x.statement.untypedColumns = append(x.statement.untypedColumns, assumed)
 	return assumed

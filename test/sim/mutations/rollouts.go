@@ -100,7 +100,7 @@ var Rollouts = []Mutation{
 	},
 	{
 		Rule: "rollout: a view reads an undeclared event version silently",
-		File: "internal/view/status.go",
+		File: "internal/view/tables/status.go",
 		Old:  "if p.HasUnknownVersion",
 		New:  "if false && p.HasUnknownVersion",
 	},

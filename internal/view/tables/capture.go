@@ -1,0 +1,151 @@
+package tables
+
+import (
+	"cmp"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/notice"
+	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/feed"
+	"github.com/gesta-db/gesta/internal/view/rowmap"
+)
+
+// Capture holds what the runner of a captured view has found out about the source's table, so that a query of the
+// present is checked in memory.
+type Capture struct {
+	// Coverage is that of the shard to which the source writes. It is nil for other views, and never changes.
+	Coverage *coveragelog.Shard
+	// NewestLayout is what the runner has last read about the source's table.
+	NewestLayout atomic.Pointer[rowmap.Layout]
+	// ExpiredUpTo is the highest offset that the topic has lost to a retention limit, or 0.
+	ExpiredUpTo atomic.Uint64
+	// HasForeignRows is set if the table has rows that a source of another name has left.
+	HasForeignRows atomic.Bool
+	// IsExamined is set once a runner has determined ExpiredUpTo and HasForeignRows, which are not stored.
+	IsExamined atomic.Bool
+	// CleanTakeover is the newest value for Cursor.CleanTakeover, or nil.
+	CleanTakeover atomic.Pointer[CleanTakeover]
+	// HasInitialRows is set once a query has found that the table has all rows of an unrecorded initial snapshot.
+	HasInitialRows atomic.Bool
+}
+
+// SourceOf returns the source that captures the table of a layout. It needs no lock.
+func (t *Table) SourceOf(l *rowmap.Layout) (resource.Resource, bool) {
+	meta, name, topic := t.o.Meta, l.Source, t.Plan.Topic
+	if r, exists := meta.Resource(resource.KindSource, name); exists {
+		return r, true
+	}
+	all, _, _ := meta.Resources(resource.KindSource)
+	for _, r := range all {
+		if spec, err := r.Source(); err == nil && spec.Events == nil && spec.MayIngest(topic) {
+			return r, true
+		}
+	}
+	return resource.Resource{}, false
+}
+
+// Caveat is why a captured view may differ from its table, or the zero value.
+type Caveat struct {
+	Text string
+	// Unread is set if the runner has yet to find out.
+	Unread bool
+}
+
+// SourceCaveat returns the caveat of the table at an offset. isEnd is set if that is known to be the end of the log.
+func (t *Table) SourceCaveat(offset uint64, isEnd bool) Caveat {
+	l := t.Capture.NewestLayout.Load()
+	if l == nil || t.Capture.Coverage == nil {
+		return Caveat{}
+	}
+	r, exists := t.SourceOf(l)
+	u := cmp.Or(t.Capture.Coverage.CheckPresent(t.Plan.Topic, offset, isEnd), t.checkTakeover(l, offset))
+	if u == nil && !t.Capture.IsExamined.Load() { // the runner of another table has read the records
+		u = &coverage.Uncovered{Span: coverage.Span{Reason: coveragelog.Unread}}
+	}
+	c := Caveat{Unread: u != nil && u.Reason == coveragelog.Unread}
+	switch {
+	case l.Caveat != "":
+		c.Text = l.Caveat
+	case !exists:
+		c.Text = fmt.Sprintf("source %s has been deleted", l.Source)
+	case r.Paused:
+		c.Text = fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
+	case t.hasExpiredRows():
+		c.Text = fmt.Sprintf("retention has deleted events of topic %s; use keep: newest instead of a limit, "+
+			"and run gesta sources resync %s", t.Plan.Topic, r.Name)
+	case u != nil:
+		u.Source = cmp.Or(u.Source, r.Name)
+		c.Text = coveragelog.Explain(u, false)
+		return c
+	}
+	c.Text = coveragelog.WithNearestTimes(c.Text, u)
+	return c
+}
+
+// CurrentCaveat returns the caveat of the rows that the table has. marks holds what a query has waited for. The caller
+// holds the read lock.
+func (t *Table) CurrentCaveat(marks map[uint32]feed.Mark) Caveat {
+	if t.Capture.Coverage == nil {
+		return Caveat{}
+	}
+	shard := t.Shards[0]
+	isEnd := marks[shard].History != 0 // the mark of Request.After has only an offset
+	return t.SourceCaveat(t.progress.Cursors[shard].Offset, isEnd)
+}
+
+// DiffersFromTable returns the warning for a captured view.
+func DiffersFromTable(view, cause string) notice.Notice {
+	return notice.New(notice.ViewIncomplete, "view %s may differ from its table: %s", view, cause)
+}
+
+// hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
+func (t *Table) hasExpiredRows() bool {
+	upTo := t.Capture.ExpiredUpTo.Load()
+	return upTo > 0 && !t.Capture.Coverage.ResyncedAfter(t.Plan.Topic, upTo)
+}
+
+// CleanTakeover states that the table has no rows of a former source from the offset Since until the next takeover.
+type CleanTakeover struct {
+	Takeover uint64 `json:"takeover"`
+	Since    uint64 `json:"since"`
+}
+
+// IsClean reports whether a takeover is known to have left no rows at an offset.
+func (c *Capture) IsClean(o rowmap.Takeover, offset uint64) bool {
+	clean := c.CleanTakeover.Load()
+	return clean != nil && clean.Takeover == o.Offset && clean.Since <= offset
+}
+
+// checkTakeover returns a finding if the table has rows at an offset that an unrecorded takeover has left, or nil.
+func (t *Table) checkTakeover(l *rowmap.Layout, offset uint64) *coverage.Uncovered {
+	if !t.Capture.HasForeignRows.Load() || len(l.Takeovers) == 0 || offset < l.Takeovers[0].Offset {
+		return nil
+	}
+	return &coverage.Uncovered{Span: coverage.Span{Reason: coverage.ForeignRows}}
+}
+
+// CheckPastColumns returns a warning for each captured column that a statement depends on, but that the table did not have
+// with its current type at an offset. reads reports whether the statement reads one of the view's columns.
+func (t *Entry) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []notice.Notice) {
+	l := t.Table.Capture.NewestLayout.Load()
+	if l == nil {
+		return nil
+	}
+	for _, origin := range l.Origins {
+		if offset >= origin.Offset || !t.Table.Plan.DependsOn(origin.Name, reads) {
+			continue
+		}
+		change := "did not exist"
+		if origin.Retyped {
+			change = "had another type"
+		}
+		since := coveragelog.FormatTime(time.Unix(0, origin.Time))
+		cause := "column " + origin.Name + " " + change + " before " + since + "; omit it, or query a later time"
+		warnings = append(warnings, DiffersFromTable(cmp.Or(t.HistoryOf, t).Name, cause))
+	}
+	return warnings
+}

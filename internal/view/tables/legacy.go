@@ -1,0 +1,151 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
+// as patches, and did not update a view with the name that upserts use. The caller holds tableSet.mu.
+func (t *Table) hasLegacyRows() bool {
+	return !t.progress.Corrected && (t.Plan.OfCapturedTable || t.Def.Name == "excluded")
+}
+
+// lacksInt64Text reports whether a table must be built again, because it may have rows for which the 64-bit integers of
+// Protobuf states were only numbers, as in release 0.5. An expression that needed their text has either failed, or is
+// one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns. The caller holds the read lock.
+func (t *Table) lacksInt64Text() bool {
+	p := &t.progress
+	if p.Int64Text && !p.Unmarked {
+		return false
+	}
+	if !t.Plan.MayUseInt64Text && p.Errors == 0 && !t.mayHaveInt64Columns() {
+		return false
+	}
+	d := t.Def.Deployment(t.o.States)
+	return d.HasProtobufStates && !d.HasUnmarkedStates
+}
+
+// mayHaveInt64Columns reports whether a column without a type has held a number that may come from a state.
+func (t *Table) mayHaveInt64Columns() bool {
+	for i := range t.onlyText {
+		if t.Plan.MayStoreInt64(i) && !t.onlyText[i].Load() {
+			return true
+		}
+	}
+	return false
+}
+
+// refusedZoneName matches the _error of a row whose time with a zone name did not fit its column in release 0.5.
+const refusedZoneName = `*[0-9Z][[]*does not fit the type timestamp*`
+
+// loadZoneNames sets progress.ZoneNames for a table of an earlier release, unless that may have refused a time with a
+// zone name. Such a table is built again, so that it agrees with the tables that other nodes build.
+func (t *Table) loadZoneNames(db *dbfile.Conn) error {
+	p := &t.progress
+	if p.ZoneNames {
+		return nil
+	}
+	parsesTimes := t.Plan.ParsesTimes()
+	if parsesTimes && (p.Errors > 0 || p.Unmatched > 0) {
+		return nil
+	}
+	pattern := refusedZoneName
+	if parsesTimes {
+		pattern = "*" // the progress does not count the errors of past versions
+	}
+	rows := t.Names.Rows
+	if t.KeepsHistory {
+		rows = t.Names.History
+	}
+	refused, err := db.Integer(
+		"select exists (select 1 from "+rows+" where _error is not null and _error glob ?)", pattern)
+	p.ZoneNames = refused == 0
+	return err
+}
+
+// needsRepair reports whether a table must be built again, because an earlier release may have computed wrong rows. The
+// caller holds the read lock.
+func (t *Table) needsRepair() bool {
+	return !t.progress.ZoneNames || t.lacksInt64Text()
+}
+
+// inferVersions completes the progress of a table that release 32ad92ea has written. After a rollback, that release
+// also used the snapshots of higher versions, without recording that.
+func (t *Table) inferVersions() {
+	p := &t.progress
+	if p.OldestState == nil || len(p.Versions) > 0 {
+		return
+	}
+	p.Inferred = true
+	oldest := *p.OldestState
+	p.AddVersion(max(t.Def.StateVersion, oldest))
+	p.AddVersion(oldest)
+}
+
+// findTextColumns scans a table that an earlier release has written, and saves the result.
+func (t *Table) findTextColumns(db *dbfile.Conn) ([]int, error) {
+	untyped := t.textColumns()
+	if len(untyped) == 0 {
+		return nil, nil
+	}
+	var tests []string
+	for _, i := range untyped {
+		tests = append(tests, "max(typeof("+sqlite.Quote(t.Plan.Columns[i].Name)+") not in ('text', 'null'))")
+	}
+	columns := []int{}
+	err := db.Raw().Query("select "+strings.Join(tests, ", ")+" from "+t.Names.Rows, func(row *sqlite.Stmt) error {
+		for at, i := range untyped {
+			if row.Column(at).Int() == 0 {
+				columns = append(columns, i)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return columns, t.setProgress(db, "text_columns", columns)
+}
+
+// measureLegacyTables measures the tables that an earlier release has written.
+func (w *Writer) measureLegacyTables(ctx context.Context) (err error) {
+	for _, t := range w.set.filter(func(t *Table) bool { return t.progress.Base == nil }) {
+		measure := func(conn *sqlite.Conn) error { return w.measure(conn, t) }
+		err = errors.Join(err, w.File.Read(ctx, measure))
+		w.set.Publish(func() {}) // the status may be waiting
+	}
+	return err
+}
+
+// scanLegacyDates observes the rows and versions that an earlier release has written. Queries and writes continue.
+func (w *Writer) scanLegacyDates(ctx context.Context) (err error) {
+	for _, t := range w.set.filter(func(t *Table) bool { return t.Plan.NeedsDateScan() }) {
+		err = errors.Join(err, w.saveDates(ctx, t))
+	}
+	return err
+}
+
+// saveDates scans all rows and versions of a table, and saves the kinds of their dates.
+func (w *Writer) saveDates(ctx context.Context, t *Table) error {
+	var s scan
+	w.File.Inspect(func() { s = t.beginScan() })
+	columns, observe := t.Plan.DateScan()
+	from := "select " + sqlite.QuoteList(columns) + " from "
+	query := from + s.names.Rows
+	if t.KeepsHistory {
+		query += " union all " + from + s.names.History
+	}
+	err := w.File.Read(ctx, func(conn *sqlite.Conn) error { return conn.Query(query, observe) })
+	return w.endScan(s, err, func(db *dbfile.Conn) error {
+		w.set.Publish(func() {
+			t.Plan.EndDateScan()
+			t.changes++ // live queries lose their warnings
+		})
+		return t.setProgress(db, "dates", t.Plan.HeldDates())
+	})
+}

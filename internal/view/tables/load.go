@@ -1,0 +1,73 @@
+package tables
+
+import (
+	"encoding/json"
+	"errors"
+
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// Load returns the tables that an earlier run has left in the file, for Install.
+func (w *Writer) Load() (all []*Table, err error) {
+	err = w.File.WithConn(func(db *dbfile.Conn) error {
+		statisticsTables, err := db.Integer("select count(*) from sqlite_schema where name = 'sqlite_stat1'")
+		if err != nil {
+			return err
+		}
+		w.hasStatistics = statisticsTables > 0
+		all, err = w.loadTables(db)
+		if err != nil {
+			return err
+		}
+		w.residue = true // the earlier run may have ended before a wipe
+		w.loadWipe(db, all)
+		return nil
+	})
+	return all, err
+}
+
+func (w *Writer) loadTables(db *dbfile.Conn) (all []*Table, err error) {
+	err = db.Raw().Query(`select id, definition, progress from "@tables" order by id`, func(row *sqlite.Stmt) error {
+		var d Definition
+		if err := json.Unmarshal(row.Column(1).Bytes(), &d); err != nil {
+			return err
+		}
+		id := row.Column(0).Int()
+		w.lastID.Store(id)
+		if d.Resource == "" {
+			w.discarded = append(w.discarded, &hiddenTable{id: id, def: d})
+			return nil
+		}
+		t, err := newTable(w.set.o, id, d)
+		if err != nil {
+			return err
+		}
+		all = append(all, t)
+		t.progress.Corrected = false
+		t.progress.Int64Text = false
+		t.progress.ZoneNames = false
+		t.progress.Base = nil
+		t.progress.Cleared = nil
+		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
+		t.inferVersions()
+		t.Plan.RestoreInt64Columns(t.progress.Int64Columns, t.progress.StateTextColumns)
+		t.loadCounts()
+		t.Plan.RestoreDates(t.progress.Dates)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range all {
+		if err := errors.Join(t.loadZoneNames(db), t.findOutdatedIndexes(db)); err != nil {
+			return nil, err
+		}
+	}
+	for _, t := range all { // earlier releases lacked the text columns, and results do not depend on them
+		if err := errors.Join(t.loadTextColumns(db), t.loadTextNotations(db)); err != nil {
+			w.set.o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.Def.Name, "error", err)
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,60 @@
+package tables
+
+import (
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/view/dbfile"
+)
+
+// A column without a type must be converted for a comparison with a key, which rules out some plans. That is unnecessary
+// for a text column: one that has never held a number.
+
+// HasOnlyText reports whether a column without a type has never held a number. It becomes false before the first number is
+// committed, so true applies to every snapshot that has begun.
+func (t *Entry) HasOnlyText(column int) bool {
+	return column < len(t.Table.onlyText) && t.Table.onlyText[column].Load()
+}
+
+// textColumns returns the indexes of the text columns. It never returns nil.
+func (t *Table) textColumns() []int {
+	columns := []int{}
+	for i := range t.onlyText {
+		if t.onlyText[i].Load() {
+			columns = append(columns, i)
+		}
+	}
+	return columns
+}
+
+// observeValues must be called for each row before it is written.
+func (t *Table) observeValues(row []any) {
+	for i, v := range row {
+		switch v := v.(type) {
+		case nil:
+		case string:
+			t.observeText(i, v)
+		default:
+			if t.onlyText[i].Load() {
+				t.onlyText[i].Store(false)
+			}
+		}
+	}
+}
+
+// loadTextColumns restores the text columns of a table from its file. After an error, the table has none.
+func (t *Table) loadTextColumns(db *dbfile.Conn) (err error) {
+	columns := t.progress.TextColumns
+	if columns == nil {
+		columns, err = t.findTextColumns(db)
+	}
+	for i := range t.onlyText {
+		t.onlyText[i].Store(err == nil && slices.Contains(columns, i))
+	}
+	return err
+}
+
+// HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state, and whether it has
+// held only numbers. Both change before the value is committed.
+func (t *Entry) HasInt64(column int) (has, onlyNumbers bool) {
+	return t.Table.Plan.HasInt64(column)
+}
