@@ -50,6 +50,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Handlers_ListKinds_FullMethodName, permission: authz.Discover, http: "GET /v1/entities"},
 	{rpc: gestav1.Handlers_CheckBuild_FullMethodName, permission: authz.Read, topic: "kind"},
 	{rpc: gestav1.Handlers_Load_FullMethodName, permission: authz.Read, topic: "kind"},
+	{rpc: gestav1.Handlers_CheckEvents_FullMethodName, permission: authz.Read, topic: "kind"}, // it also checks authz.Append
 	{rpc: gestav1.Cluster_Status_FullMethodName, permission: authz.Discover, http: "GET /v1/cluster"},
 	{rpc: gestav1.Cluster_Add_FullMethodName, permission: authz.Admin, http: "POST /v1/cluster/nodes"},
 	{rpc: gestav1.Cluster_GetNode_FullMethodName, permission: authz.Observe, http: "GET /v1/cluster/nodes/{node}"},

@@ -34,6 +34,10 @@ type fold struct {
 	maxBase uint64       // the highest revision of a snapshot that it may start from
 	carried *event.State // if not nil, the handler only decodes and encodes this state
 
+	// proposed has recorded events that are folded after the revision, which may then be 0 (proposals.go). Such a fold
+	// runs like that of an audit.
+	proposed [][]byte
+
 	// Fields of a read.
 	verifiedBase     uint64          // the revision of a base state that needs no further verification
 	trustSnapshots   bool            // the early events are gone, so snapshots are authoritative
@@ -126,7 +130,7 @@ func (fr *foldRunner) start(f *fold) {
 		b.background = append(slices.DeleteFunc(b.background, func(f *fold) bool { return f.finished }), f) // they can time out indefinitely
 	case !b.hasCapacity():
 		b.folds = append(b.folds, f)
-	case f.carried != nil:
+	case f.carried != nil, f.proposed != nil && f.revision == 0:
 		f.binding = b
 		got := event.LoadResult{Snapshot: f.carried, Base: f.revision, Revision: f.revision}
 		fr.send(&LoadRequest{fold: f, binding: b, Result: got})
@@ -288,6 +292,8 @@ func (fr *foldRunner) send(l *LoadRequest) {
 		t.ID = fr.newID()
 		t.Base, t.Carried, t.CarriedAt = Cold, got.Snapshot, got.Base
 	}
+	t.Events = append(t.Events, f.proposed...)
+	t.Revision += uint64(len(f.proposed))
 	f.call.Outcome = Outcome{Revision: got.Revision, Position: got.Position}
 	fr.emit(l.binding, f, t)
 }

@@ -325,6 +325,7 @@ func (es *entityService) ServePeers(mux *peer.Mux) {
 	methodReplyAsJSON.Handle(mux, er.servePeerReplyAsJSON)
 	methodVersions.Handle(mux, er.servePeerVersions)
 	methodKinds.Handle(mux, er.servePeerKinds)
+	methodFoldProposal.Handle(mux, er.servePeerProposal)
 	if er.reports != nil {
 		er.reports.servePeers(mux)
 	}

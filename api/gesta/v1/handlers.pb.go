@@ -908,6 +908,236 @@ func (x *UnreadableEvent) GetMigrationError() string {
 	return ""
 }
 
+// CheckEventsRequest lists events in the order in which they would be appended.
+type CheckEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The events. Those that an append would reject as malformed are ignored.
+	Events []*ProposedEvent `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
+	// Return the selected events without having a handler fold them.
+	TypesOnly     bool `protobuf:"varint,3,opt,name=types_only,json=typesOnly,proto3" json:"types_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckEventsRequest) Reset() {
+	*x = CheckEventsRequest{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckEventsRequest) ProtoMessage() {}
+
+func (x *CheckEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckEventsRequest.ProtoReflect.Descriptor instead.
+func (*CheckEventsRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CheckEventsRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *CheckEventsRequest) GetEvents() []*ProposedEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *CheckEventsRequest) GetTypesOnly() bool {
+	if x != nil {
+		return x.TypesOnly
+	}
+	return false
+}
+
+// ProposedEvent is an event that has not been appended.
+type ProposedEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entity's key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The encoded Event.
+	Event         []byte `protobuf:"bytes,2,opt,name=event,proto3" json:"event,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposedEvent) Reset() {
+	*x = ProposedEvent{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposedEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposedEvent) ProtoMessage() {}
+
+func (x *ProposedEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposedEvent.ProtoReflect.Descriptor instead.
+func (*ProposedEvent) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ProposedEvent) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ProposedEvent) GetEvent() []byte {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+// CheckEventsResponse lists the events that fail the check.
+type CheckEventsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if a started build is attached. Otherwise, every event passes.
+	HasStartedBuild bool `protobuf:"varint,1,opt,name=has_started_build,json=hasStartedBuild,proto3" json:"has_started_build,omitempty"`
+	// The failures, ordered by index. The events of a stream are folded together, so all its selected events fail if one
+	// does. To find that one, append the events in order, and check each of the failed ones by itself first.
+	Failures      []*EventFailure `protobuf:"bytes,2,rep,name=failures,proto3" json:"failures,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckEventsResponse) Reset() {
+	*x = CheckEventsResponse{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckEventsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckEventsResponse) ProtoMessage() {}
+
+func (x *CheckEventsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckEventsResponse.ProtoReflect.Descriptor instead.
+func (*CheckEventsResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *CheckEventsResponse) GetHasStartedBuild() bool {
+	if x != nil {
+		return x.HasStartedBuild
+	}
+	return false
+}
+
+func (x *CheckEventsResponse) GetFailures() []*EventFailure {
+	if x != nil {
+		return x.Failures
+	}
+	return nil
+}
+
+// EventFailure identifies an event that no attached build can fold.
+type EventFailure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The event's index in the request.
+	Index uint32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// The error of one build, which may quote data. Empty with types_only.
+	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EventFailure) Reset() {
+	*x = EventFailure{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EventFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EventFailure) ProtoMessage() {}
+
+func (x *EventFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EventFailure.ProtoReflect.Descriptor instead.
+func (*EventFailure) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *EventFailure) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *EventFailure) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 var File_gesta_v1_handlers_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_handlers_proto_rawDesc = "" +
@@ -982,12 +1212,27 @@ const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12'\n" +
-	"\x0fmigration_error\x18\x04 \x01(\tR\x0emigrationError2\xd0\x01\n" +
+	"\x0fmigration_error\x18\x04 \x01(\tR\x0emigrationError\"x\n" +
+	"\x12CheckEventsRequest\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12/\n" +
+	"\x06events\x18\x02 \x03(\v2\x17.gesta.v1.ProposedEventR\x06events\x12\x1d\n" +
+	"\n" +
+	"types_only\x18\x03 \x01(\bR\ttypesOnly\"7\n" +
+	"\rProposedEvent\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05event\x18\x02 \x01(\fR\x05event\"u\n" +
+	"\x13CheckEventsResponse\x12*\n" +
+	"\x11has_started_build\x18\x01 \x01(\bR\x0fhasStartedBuild\x122\n" +
+	"\bfailures\x18\x02 \x03(\v2\x16.gesta.v1.EventFailureR\bfailures\">\n" +
+	"\fEventFailure\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage2\x9c\x02\n" +
 	"\bHandlers\x12D\n" +
 	"\tListKinds\x12\x1a.gesta.v1.ListKindsRequest\x1a\x1b.gesta.v1.ListKindsResponse\x12G\n" +
 	"\n" +
 	"CheckBuild\x12\x1b.gesta.v1.CheckBuildRequest\x1a\x1c.gesta.v1.CheckBuildResponse\x125\n" +
-	"\x04Load\x12\x15.gesta.v1.LoadRequest\x1a\x16.gesta.v1.LoadResponseBW\n" +
+	"\x04Load\x12\x15.gesta.v1.LoadRequest\x1a\x16.gesta.v1.LoadResponse\x12J\n" +
+	"\vCheckEvents\x12\x1c.gesta.v1.CheckEventsRequest\x1a\x1d.gesta.v1.CheckEventsResponseBW\n" +
 	"\x14io.github.gestadb.v1B\rHandlersProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
 var (
@@ -1002,47 +1247,55 @@ func file_gesta_v1_handlers_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_handlers_proto_rawDescData
 }
 
-var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_gesta_v1_handlers_proto_goTypes = []any{
-	(*ListKindsRequest)(nil),   // 0: gesta.v1.ListKindsRequest
-	(*ListKindsResponse)(nil),  // 1: gesta.v1.ListKindsResponse
-	(*ServedKind)(nil),         // 2: gesta.v1.ServedKind
-	(*AttachedHandler)(nil),    // 3: gesta.v1.AttachedHandler
-	(*CheckBuildRequest)(nil),  // 4: gesta.v1.CheckBuildRequest
-	(*CheckBuildResponse)(nil), // 5: gesta.v1.CheckBuildResponse
-	(*BuildFinding)(nil),       // 6: gesta.v1.BuildFinding
-	(*UnacceptedCommand)(nil),  // 7: gesta.v1.UnacceptedCommand
-	(*LoadRequest)(nil),        // 8: gesta.v1.LoadRequest
-	(*LoadResponse)(nil),       // 9: gesta.v1.LoadResponse
-	(*UnreadableEvent)(nil),    // 10: gesta.v1.UnreadableEvent
-	(*EventType)(nil),          // 11: gesta.v1.EventType
-	(*EntityKind)(nil),         // 12: gesta.v1.EntityKind
-	(*Task)(nil),               // 13: gesta.v1.Task
-	(*EntityState)(nil),        // 14: gesta.v1.EntityState
+	(*ListKindsRequest)(nil),    // 0: gesta.v1.ListKindsRequest
+	(*ListKindsResponse)(nil),   // 1: gesta.v1.ListKindsResponse
+	(*ServedKind)(nil),          // 2: gesta.v1.ServedKind
+	(*AttachedHandler)(nil),     // 3: gesta.v1.AttachedHandler
+	(*CheckBuildRequest)(nil),   // 4: gesta.v1.CheckBuildRequest
+	(*CheckBuildResponse)(nil),  // 5: gesta.v1.CheckBuildResponse
+	(*BuildFinding)(nil),        // 6: gesta.v1.BuildFinding
+	(*UnacceptedCommand)(nil),   // 7: gesta.v1.UnacceptedCommand
+	(*LoadRequest)(nil),         // 8: gesta.v1.LoadRequest
+	(*LoadResponse)(nil),        // 9: gesta.v1.LoadResponse
+	(*UnreadableEvent)(nil),     // 10: gesta.v1.UnreadableEvent
+	(*CheckEventsRequest)(nil),  // 11: gesta.v1.CheckEventsRequest
+	(*ProposedEvent)(nil),       // 12: gesta.v1.ProposedEvent
+	(*CheckEventsResponse)(nil), // 13: gesta.v1.CheckEventsResponse
+	(*EventFailure)(nil),        // 14: gesta.v1.EventFailure
+	(*EventType)(nil),           // 15: gesta.v1.EventType
+	(*EntityKind)(nil),          // 16: gesta.v1.EntityKind
+	(*Task)(nil),                // 17: gesta.v1.Task
+	(*EntityState)(nil),         // 18: gesta.v1.EntityState
 }
 var file_gesta_v1_handlers_proto_depIdxs = []int32{
 	2,  // 0: gesta.v1.ListKindsResponse.kinds:type_name -> gesta.v1.ServedKind
 	3,  // 1: gesta.v1.ServedKind.handlers:type_name -> gesta.v1.AttachedHandler
-	11, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
-	12, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
+	15, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
+	16, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
 	7,  // 4: gesta.v1.CheckBuildResponse.removed_fields:type_name -> gesta.v1.UnacceptedCommand
 	7,  // 5: gesta.v1.CheckBuildResponse.pending:type_name -> gesta.v1.UnacceptedCommand
 	6,  // 6: gesta.v1.CheckBuildResponse.findings:type_name -> gesta.v1.BuildFinding
-	12, // 7: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
-	13, // 8: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
+	16, // 7: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
+	17, // 8: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
 	10, // 9: gesta.v1.LoadResponse.unreadable:type_name -> gesta.v1.UnreadableEvent
-	14, // 10: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
-	0,  // 11: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
-	4,  // 12: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
-	8,  // 13: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
-	1,  // 14: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
-	5,  // 15: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
-	9,  // 16: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
-	14, // [14:17] is the sub-list for method output_type
-	11, // [11:14] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	18, // 10: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
+	12, // 11: gesta.v1.CheckEventsRequest.events:type_name -> gesta.v1.ProposedEvent
+	14, // 12: gesta.v1.CheckEventsResponse.failures:type_name -> gesta.v1.EventFailure
+	0,  // 13: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
+	4,  // 14: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
+	8,  // 15: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
+	11, // 16: gesta.v1.Handlers.CheckEvents:input_type -> gesta.v1.CheckEventsRequest
+	1,  // 17: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
+	5,  // 18: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
+	9,  // 19: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
+	13, // 20: gesta.v1.Handlers.CheckEvents:output_type -> gesta.v1.CheckEventsResponse
+	17, // [17:21] is the sub-list for method output_type
+	13, // [13:17] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_handlers_proto_init() }
@@ -1059,7 +1312,7 @@ func file_gesta_v1_handlers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_handlers_proto_rawDesc), len(file_gesta_v1_handlers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,9 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Handlers_ListKinds_FullMethodName  = "/gesta.v1.Handlers/ListKinds"
-	Handlers_CheckBuild_FullMethodName = "/gesta.v1.Handlers/CheckBuild"
-	Handlers_Load_FullMethodName       = "/gesta.v1.Handlers/Load"
+	Handlers_ListKinds_FullMethodName   = "/gesta.v1.Handlers/ListKinds"
+	Handlers_CheckBuild_FullMethodName  = "/gesta.v1.Handlers/CheckBuild"
+	Handlers_Load_FullMethodName        = "/gesta.v1.Handlers/Load"
+	Handlers_CheckEvents_FullMethodName = "/gesta.v1.Handlers/CheckEvents"
 )
 
 // HandlersClient is the client API for Handlers service.
@@ -40,6 +41,11 @@ type HandlersClient interface {
 	// It requires `read` on the kind, and writes nothing. It fails with `not_found` if the entity has no such revision,
 	// with `gone` if it is deleted, and with `trimmed` if the build would need events that have been deleted.
 	Load(ctx context.Context, in *LoadRequest, opts ...grpc.CallOption) (*LoadResponse, error)
+	// CheckEvents reports which events would make their entities unloadable if they were appended. It selects the events
+	// that the declared type of a started build rejects after migrations, and has the attached builds fold those after
+	// the stored streams. It writes nothing. It requires `read` and `append` on the kind, and fails with `forbidden` if
+	// the topic has `writers: handler`.
+	CheckEvents(ctx context.Context, in *CheckEventsRequest, opts ...grpc.CallOption) (*CheckEventsResponse, error)
 }
 
 type handlersClient struct {
@@ -80,6 +86,16 @@ func (c *handlersClient) Load(ctx context.Context, in *LoadRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *handlersClient) CheckEvents(ctx context.Context, in *CheckEventsRequest, opts ...grpc.CallOption) (*CheckEventsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckEventsResponse)
+	err := c.cc.Invoke(ctx, Handlers_CheckEvents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HandlersServer is the server API for Handlers service.
 // All implementations must embed UnimplementedHandlersServer
 // for forward compatibility.
@@ -96,6 +112,11 @@ type HandlersServer interface {
 	// It requires `read` on the kind, and writes nothing. It fails with `not_found` if the entity has no such revision,
 	// with `gone` if it is deleted, and with `trimmed` if the build would need events that have been deleted.
 	Load(context.Context, *LoadRequest) (*LoadResponse, error)
+	// CheckEvents reports which events would make their entities unloadable if they were appended. It selects the events
+	// that the declared type of a started build rejects after migrations, and has the attached builds fold those after
+	// the stored streams. It writes nothing. It requires `read` and `append` on the kind, and fails with `forbidden` if
+	// the topic has `writers: handler`.
+	CheckEvents(context.Context, *CheckEventsRequest) (*CheckEventsResponse, error)
 	mustEmbedUnimplementedHandlersServer()
 }
 
@@ -114,6 +135,9 @@ func (UnimplementedHandlersServer) CheckBuild(context.Context, *CheckBuildReques
 }
 func (UnimplementedHandlersServer) Load(context.Context, *LoadRequest) (*LoadResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Load not implemented")
+}
+func (UnimplementedHandlersServer) CheckEvents(context.Context, *CheckEventsRequest) (*CheckEventsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckEvents not implemented")
 }
 func (UnimplementedHandlersServer) mustEmbedUnimplementedHandlersServer() {}
 func (UnimplementedHandlersServer) testEmbeddedByValue()                  {}
@@ -190,6 +214,24 @@ func _Handlers_Load_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Handlers_CheckEvents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckEventsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandlersServer).CheckEvents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Handlers_CheckEvents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandlersServer).CheckEvents(ctx, req.(*CheckEventsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Handlers_ServiceDesc is the grpc.ServiceDesc for Handlers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -208,6 +250,10 @@ var Handlers_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Load",
 			Handler:    _Handlers_Load_Handler,
+		},
+		{
+			MethodName: "CheckEvents",
+			Handler:    _Handlers_CheckEvents_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

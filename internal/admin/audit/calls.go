@@ -81,6 +81,7 @@ var exemptCalls = []string{
 	gestav1.Handlers_CheckBuild_FullMethodName,
 	gestav1.Builds_CheckStart_FullMethodName,
 	gestav1.Handlers_Load_FullMethodName,
+	gestav1.Handlers_CheckEvents_FullMethodName,
 	gestav1.Subscriptions_WaitForSubscription_FullMethodName,
 	gestav1.Subscriptions_VerifySubscription_FullMethodName,
 	gestav1.Backups_VerifyBackup_FullMethodName,

@@ -156,3 +156,37 @@ class UnreadableEvent(_message.Message):
     revision: int
     migration_error: str
     def __init__(self, type: _Optional[str] = ..., version: _Optional[int] = ..., revision: _Optional[int] = ..., migration_error: _Optional[str] = ...) -> None: ...
+
+class CheckEventsRequest(_message.Message):
+    __slots__ = ("kind", "events", "types_only")
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    TYPES_ONLY_FIELD_NUMBER: _ClassVar[int]
+    kind: str
+    events: _containers.RepeatedCompositeFieldContainer[ProposedEvent]
+    types_only: bool
+    def __init__(self, kind: _Optional[str] = ..., events: _Optional[_Iterable[_Union[ProposedEvent, _Mapping]]] = ..., types_only: bool = ...) -> None: ...
+
+class ProposedEvent(_message.Message):
+    __slots__ = ("key", "event")
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    EVENT_FIELD_NUMBER: _ClassVar[int]
+    key: str
+    event: bytes
+    def __init__(self, key: _Optional[str] = ..., event: _Optional[bytes] = ...) -> None: ...
+
+class CheckEventsResponse(_message.Message):
+    __slots__ = ("has_started_build", "failures")
+    HAS_STARTED_BUILD_FIELD_NUMBER: _ClassVar[int]
+    FAILURES_FIELD_NUMBER: _ClassVar[int]
+    has_started_build: bool
+    failures: _containers.RepeatedCompositeFieldContainer[EventFailure]
+    def __init__(self, has_started_build: bool = ..., failures: _Optional[_Iterable[_Union[EventFailure, _Mapping]]] = ...) -> None: ...
+
+class EventFailure(_message.Message):
+    __slots__ = ("index", "message")
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    index: int
+    message: str
+    def __init__(self, index: _Optional[int] = ..., message: _Optional[str] = ...) -> None: ...
