@@ -113,7 +113,7 @@ func (t *Table) newColumnStats(given Type) (*columnStats, error) {
 		case typ == Date:
 			interpretations = []interpretation{{typ, "dmy", false}, {typ, "mdy", false}}
 		case typ == Text || typ == Boolean || typ == SerialDate:
-			interpretations = []interpretation{{typ: typ}}
+			interpretations = []interpretation{{typ: typ, explicit: given != ""}}
 		default:
 			return nil, errorAt(0, "unknown column type %q; use text, number, boolean, date or serial-date", typ)
 		}

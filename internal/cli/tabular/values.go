@@ -16,8 +16,8 @@ import (
 type interpretation struct {
 	typ    Type
 	format string // the decimal separator or date order
-	// explicit is true if an option specified the type of a number or the order of a date. Forms that are too uncertain
-	// to infer are then accepted.
+	// explicit is true if an option specified the type of a number or a boolean, or the order of a date. Forms that are
+	// too uncertain to infer are then accepted.
 	explicit bool
 }
 
@@ -27,10 +27,10 @@ func (r interpretation) convert(s string) (value string, ok bool) {
 	case Number:
 		return parseNumber(s, r.format, r.explicit)
 	case Boolean:
-		if strings.EqualFold(s, "true") {
+		if strings.EqualFold(s, "true") || r.explicit && (s == "t" || s == "1") { // as PostgreSQL and MySQL export it
 			return "true", true
 		}
-		return "false", strings.EqualFold(s, "false")
+		return "false", strings.EqualFold(s, "false") || r.explicit && (s == "f" || s == "0")
 	case Date:
 		return parseDate(s, r.format, r.explicit)
 	case SerialDate:
