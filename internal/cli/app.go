@@ -83,7 +83,7 @@ type commands struct {
 	Completion completionCmd `cmd:"" name:"completion" group:"other" help:"Generate a shell completion script."`
 	Man        manCmd        `cmd:"" name:"man" group:"other" help:"Generate man pages."`
 
-	Import          importcmd.ImportCmd          `cmd:"" name:"import" group:"migration" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
+	Import          importcmd.ImportCmd          `cmd:"" name:"import" group:"migration" help:"Import events or entities from a file of CloudEvents, plain JSON, CSV or TSV."`
 	Export          eventcmd.ExportCmd           `cmd:"" name:"export" group:"migration" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
 	As              compatcmd.AsCmd              `cmd:"" name:"as" group:"migration" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
 	ImportJournal   compatcmd.ImportJournalCmd   `cmd:"" name:"import-journal" group:"migration" help:"Migrate a Chief of State journal from PostgreSQL."`

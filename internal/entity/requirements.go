@@ -132,14 +132,15 @@ func (f *fleet) errUnfit(n requirements) error {
 	}
 	if least == math.MaxInt {
 		return errNoFittingBuild(call, "declares the fields of command %.80q, which a strict command requires; "+
-			"nothing was executed; upgrade the handler's SDK and its node, or send the command without strict", call.Command)
+			"nothing was executed; upgrade the handler's SDK and its node, or send the command without strict", call.Command).
+			With("fields", "undeclared")
 	}
 	return errNoFittingBuild(call, "declares all fields of this %s command, so %.200q would be dropped; "+
 		"nothing was executed; start a build that declares the field, or remove it from the command", call.Command, field)
 }
 
 // errNoFittingBuild returns an error with ReasonNoFittingBuild. format states what no build does.
-func errNoFittingBuild(call *Call, format string, args ...any) error {
+func errNoFittingBuild(call *Call, format string, args ...any) *errs.Error {
 	args = append([]any{call.Kind}, args...)
 	return errs.New(errs.Unavailable, "no attached build of entity kind %s "+format, args...).
 		With("reason", ReasonNoFittingBuild).With("kind", call.Kind)

@@ -200,7 +200,7 @@ func (a *appender) check(caller Caller, commit *event.Commit) error {
 		if a.isReserved != nil && a.isReserved(topic) && !a.releasesClaims(commit) {
 			return errs.New(errs.Forbidden, "cannot append to topic %s: it is configured with \"writers: handler\", "+
 				"so only its entity handler can write events; send a command instead (gesta send), "+
-				"or remove that setting for the duration of an import", topic).
+				"or load a file with gesta import --command", topic).
 				With("topic", string(topic))
 		}
 	}

@@ -1,3 +1,4 @@
 // Package importcmd implements "gesta import", which appends the CloudEvents, JSON values or table rows of a file to a
-// topic. Start reading at importer.go, which has the pipeline. Package tabular parses the tables.
+// topic, or sends them as commands. Start reading at importer.go, which has the pipeline, and at commands.go. Package
+// tabular parses the tables.
 package importcmd

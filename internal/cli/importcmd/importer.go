@@ -20,8 +20,9 @@ import (
 )
 
 // importer appends the lines of an input to a topic. It sends them in order without waiting for each result, because
-// client.Start preserves the order within each stream, even across retries. It runs as a pipeline of three goroutines:
-// read parses ahead, feed sends, and collect counts the results in order.
+// client.Start preserves the order within each stream, even across retries. It runs as a pipeline of four goroutines:
+// read parses ahead, batchLines starts the checks, feed sends, and collect counts the results in order. With --command,
+// sendCommands replaces the last three.
 type importer struct {
 	app            *command.App
 	server         *client.Client
@@ -33,18 +34,28 @@ type importer struct {
 	keyPath        []string // path of the key in the payload, if the key comes from there
 	idPath         []string // path of the ID in the payload, for lines without one
 	onDuplicate    string   // value of --on-duplicate
-	typ            string   // event type for plain JSON lines; empty for CloudEvents
+	typ            string   // event type or command name for plain JSON lines; empty for CloudEvents
 	skip           bool     // continue after an invalid line
 	noCreate       bool
 	hadEvents      bool // the topic had events, possibly outside the deduplication window
 	createsTopic   bool // the topic did not exist, and its creation is still to be reported; used by collect
+
+	unchecked       atomic.Bool // the handlers are not asked whether they can load the events
+	hasStartedBuild atomic.Bool // according to the latest check
+
+	sendsCommands    bool
+	commandTimeout   time.Duration // how long a command is retried
+	fieldsUndeclared atomic.Bool   // the handler does not declare the fields of the command
+	waitNotedAt      int           // the number of the line, counting from 1, at which a wait was last reported; guarded by mu
 
 	defaultLimits   limits.Limits // a server's default limits
 	progress        *command.Progress
 	span            *importspan.Recorder
 	window          *window
 	ahead           chan parsedLine
-	streams         *streamCache // existing events of short streams
+	batches         chan *batch
+	lookups         chan struct{} // has an element for each lookup in flight
+	streams         *streamCache  // existing events of short streams
 	sent            chan sentLine
 	deleted         deletions
 	counts          *tally // lines by stream, and stored events by content
@@ -56,7 +67,7 @@ type importer struct {
 	halt            context.CancelCauseFunc
 	inFlightCtx     context.Context // outlives ctx, so that in-flight appends can complete
 
-	awaitingLookup atomic.Bool  // feed is waiting for the lookup of the next event
+	awaitingServer atomic.Bool  // feed is waiting for the lookup or the check of the next event
 	recording      atomic.Int32 // the calls of span that are in progress
 
 	mu    sync.Mutex
@@ -80,7 +91,7 @@ type sentLine struct {
 type Totals struct {
 	Topic   string  `json:"topic"`
 	Lines   int     `json:"lines"`   // valid and invalid lines, excluding blank ones
-	New     int64   `json:"new"`     // events written by this import
+	New     int64   `json:"new"`     // events written, or commands executed, by this import
 	Known   int64   `json:"known"`   // events that already existed
 	Skipped int64   `json:"skipped"` // invalid lines
 	Seconds float64 `json:"seconds"`
@@ -104,15 +115,8 @@ const (
 
 // run imports the whole input. The totals are accurate even if it returns an error.
 func (im *importer) run() (Totals, error) {
-	im.total.Topic, im.defaultLimits = im.topic, limits.Default()
-	im.window, im.ahead, im.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
-	im.progress, im.deleted = command.StartProgress(im.app.Env, "importing", "events"), newDeletions()
-	im.streams = newStreamCache(im.server, im.topic)
-	im.counts = newTally(tallyMemory)
-	defer im.counts.close()
-	im.span = command.NewImportRecorder(im.server, im.topic)
-	im.span.NoCreate = im.noCreate
-	defer im.span.Close(im.app.Ctx)
+	im.total.Topic, im.ahead = im.topic, make(chan parsedLine, lookahead)
+	im.progress = command.StartProgress(im.app.Env, "importing", im.unit()+"s")
 	im.ctx, im.halt = context.WithCancelCause(im.app.Ctx)
 	defer im.halt(nil)
 	var cancel context.CancelFunc
@@ -121,8 +125,41 @@ func (im *importer) run() (Totals, error) {
 	release := context.AfterFunc(im.app.Ctx, func() { time.AfterFunc(interruptGracePeriod, cancel) })
 	defer release()
 
+	if im.sendsCommands {
+		im.sendCommands()
+	} else {
+		im.appendEvents()
+	}
+	elapsed := im.progress.Finish()
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.total.Seconds = elapsed.Seconds()
+	return im.total, context.Cause(im.ctx)
+}
+
+// unit returns what each line becomes.
+func (im *importer) unit() string {
+	if im.sendsCommands {
+		return "command"
+	}
+	return "event"
+}
+
+// appendEvents runs the pipeline that imports the lines as events.
+func (im *importer) appendEvents() {
+	im.defaultLimits, im.deleted = limits.Default(), newDeletions()
+	im.window, im.sent = newWindow(maxInFlight), make(chan sentLine, maxInFlight)
+	im.batches, im.lookups = make(chan *batch, 1), make(chan struct{}, lookahead)
+	im.streams = newStreamCache(im.server, im.topic)
+	im.counts = newTally(tallyMemory)
+	defer im.counts.close()
+	im.span = command.NewImportRecorder(im.server, im.topic)
+	im.span.NoCreate = im.noCreate
+	defer im.span.Close(im.app.Ctx)
+
 	go im.watchStalls()
 	go im.read() // in its own goroutine, because reading a pipe may block forever
+	go im.batchLines()
 	go func() {
 		if err := im.feed(); err != nil {
 			im.halt(err)
@@ -130,11 +167,6 @@ func (im *importer) run() (Totals, error) {
 		close(im.sent)
 	}()
 	im.collect()
-	elapsed := im.progress.Finish()
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	im.total.Seconds = elapsed.Seconds()
-	return im.total, context.Cause(im.ctx)
 }
 
 // stallNoticeDelay is how long the server must be unresponsive before the user is notified.
@@ -155,7 +187,7 @@ func (im *importer) watchStalls() {
 		im.mu.Lock()
 		done := im.total.New + im.total.Known + im.total.Skipped
 		im.mu.Unlock()
-		switch waits := im.awaitingLookup.Load() && !im.window.busy() || im.recording.Load() > 0; {
+		switch waits := im.awaitingServer.Load() && !im.window.busy() || im.recording.Load() > 0; {
 		case !waits || done != last:
 			since, notified, last = time.Now(), false, done
 		case !notified && time.Since(since) >= stallNoticeDelay:
@@ -169,11 +201,11 @@ func (im *importer) watchStalls() {
 func (im *importer) feed() error {
 	for {
 		select {
-		case l, more := <-im.ahead:
-			if !more || l.readErr != nil {
-				return l.readErr
+		case b, more := <-im.batches:
+			if !more {
+				return nil
 			}
-			if err := im.handleLine(&l); err != nil {
+			if err := im.handleBatch(b); err != nil {
 				return err
 			}
 		case <-im.ctx.Done():
@@ -182,8 +214,20 @@ func (im *importer) feed() error {
 	}
 }
 
-// handleLine sends one line's event, or handles its parse error.
+// handleBatch completes the check of a batch, and handles its lines until the import stops.
+func (im *importer) handleBatch(b *batch) error {
+	err := im.foldSelected(b)
+	for i := 0; i < len(b.lines) && err == nil && im.ctx.Err() == nil; i++ {
+		err = im.handleLine(&b.lines[i])
+	}
+	return err
+}
+
+// handleLine sends one line's event, or handles its error.
 func (im *importer) handleLine(l *parsedLine) error {
+	if l.readErr != nil {
+		return l.readErr
+	}
 	im.count(func(t *Totals) { t.Lines++ })
 	if l.parseErr != nil {
 		return im.handleBadLine(l.number, l.parseErr)
@@ -221,8 +265,13 @@ func (im *importer) parse(text []byte, into *parsedLine) error {
 	if into.event.ID == "" { // only now, so that it cannot become the key
 		into.event.ID = im.source.lineID()
 	}
-	if into.key == r.Key && im.typ == "" {
-		into.revision, into.begins, into.state = max(r.Revision, exportedRevision(text)), r.Begins, r.State
+	if im.typ != "" {
+		return nil
+	}
+	revision := max(r.Revision, exportedRevision(text))
+	into.isExported = revision > 0
+	if into.key == r.Key {
+		into.revision, into.begins, into.state = revision, r.Begins, r.State
 		into.noSubject = im.keyFromSubject && r.Key == "" && into.revision == 0
 	}
 	return nil
@@ -280,6 +329,11 @@ func (im *importer) send(l *parsedLine) error {
 		}
 		if l.event.ID != id {
 			known, expect = false, client.Any()
+		}
+	}
+	if !known {
+		if err := im.refuseUnloadable(l); err != nil {
+			return err
 		}
 	}
 	if err := im.window.acquire(im.ctx); err != nil {

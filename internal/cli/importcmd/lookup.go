@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// lookahead is how many lines may be parsed and looked up ahead of the line being sent. It is enough to hide the
+// lookahead limits the parsed lines that wait for the next stage, and the lookups in flight. It is enough to hide the
 // latency of a lookup.
 const lookahead = 64
 
@@ -30,6 +30,20 @@ type parsedLine struct {
 	parseErr     error             // the line is invalid
 	readErr      error             // the input could not be read
 	lookup       chan lookupResult // receives the lookup result; nil if there is no lookup
+
+	isExported         bool   // the line comes from gesta export
+	foldFailure        string // why no attached build can fold the event, if that was found
+	isFailureConfirmed bool   // the event was folded directly after the events that precede it
+}
+
+// isStored waits for a line's lookup, and reports whether that has found its event.
+func (l *parsedLine) isStored() bool {
+	if l.lookup == nil {
+		return false
+	}
+	at := <-l.lookup
+	l.lookup <- at // for the sender
+	return at.revision > 0
 }
 
 // lookupResult is the location of an event that an earlier import wrote.
@@ -61,8 +75,18 @@ func (im *importer) read() {
 	}
 }
 
-// next reads and parses a line. more is false at the end of the input.
+// next reads and parses a line. more is false at the end of the input. With --command, the line's event has the name and
+// the data of the command.
 func (im *importer) next() (l parsedLine, more bool) {
+	l, more = im.nextEvent()
+	if more && im.sendsCommands && l.readErr == nil && l.parseErr == nil {
+		l.event.Data, l.parseErr = im.commandData(l.event.Data)
+	}
+	return l, more
+}
+
+// nextEvent reads a line as an event.
+func (im *importer) nextEvent() (l parsedLine, more bool) {
 	if im.rows != nil {
 		return im.nextRow()
 	}
@@ -96,7 +120,9 @@ func (im *importer) startLookup(l *parsedLine) (err error) {
 		countsStored = earlier == 0
 	}
 	l.lookup = make(chan lookupResult, 1)
+	im.lookups <- struct{}{}
 	go func(l parsedLine) {
+		defer func() { <-im.lookups }()
 		var at lookupResult
 		if im.hadEvents {
 			at = im.find(l.key, &l.event)
@@ -167,8 +193,8 @@ func (im *importer) expectation(ctx context.Context, l *parsedLine) (client.Expe
 	if l.lookup == nil {
 		return client.Any(), nil
 	}
-	im.awaitingLookup.Store(true)
-	defer im.awaitingLookup.Store(false)
+	im.awaitingServer.Store(true)
+	defer im.awaitingServer.Store(false)
 	select {
 	case at := <-l.lookup:
 		if at.revision > 0 {

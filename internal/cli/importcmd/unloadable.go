@@ -1,0 +1,126 @@
+package importcmd
+
+import (
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+)
+
+// An event that no attached build can fold makes every later command of its entity fail. The import finds such a line in
+// three steps, and a valid file needs only the first:
+//
+//  1. checkTypes runs ahead of the appends. It selects the lines that a build's declared type rejects.
+//  2. foldSelected waits until the earlier batches are stored, and has the handlers fold the streams of those lines.
+//  3. refuseUnloadable confirms a failure once the earlier lines of its stream are stored too.
+
+// checkTypes returns the indexes of the lines that a handler must fold.
+func (im *importer) checkTypes(lines []parsedLine) (map[int]string, error) {
+	if !im.hasStartedBuild.Load() {
+		// Most topics have none, so their events are not sent twice.
+		if _, err := im.checkEvents(nil, true, everyLine); err != nil || !im.hasStartedBuild.Load() {
+			return nil, err
+		}
+	}
+	return im.checkEvents(lines, true, everyLine)
+}
+
+func everyLine(*parsedLine) bool { return true }
+
+// foldSelected waits for the check of a batch's types, and sets the foldFailure of the selected lines.
+func (im *importer) foldSelected(b *batch) error {
+	im.awaitingServer.Store(true)
+	defer im.awaitingServer.Store(false)
+	<-b.typesChecked
+	if b.err != nil || len(b.selected) == 0 {
+		return b.err
+	}
+	if err := im.window.waitIdle(im.ctx); err != nil {
+		return err
+	}
+	isSelected, linesByKey := map[string]bool{}, map[string]int{}
+	for i := range b.selected {
+		isSelected[b.lines[i].key] = true
+	}
+	for i := range b.lines {
+		linesByKey[b.lines[i].key]++
+	}
+	failures, err := im.checkEvents(b.lines, false, func(l *parsedLine) bool { return isSelected[l.key] && !l.isStored() })
+	for i, message := range failures {
+		l := &b.lines[i]
+		l.foldFailure = message
+		l.isFailureConfirmed = linesByKey[l.key] == 1
+	}
+	return err
+}
+
+// refuseUnloadable returns the error that stops the import at a new line that no attached build can fold.
+func (im *importer) refuseUnloadable(l *parsedLine) error {
+	if l.foldFailure != "" && !l.isFailureConfirmed {
+		// Its stream was folded as a whole, so another line may be the cause.
+		if err := im.window.waitIdle(im.ctx); err != nil {
+			return err
+		}
+		failures, err := im.checkEvents([]parsedLine{*l}, false, everyLine)
+		if err != nil {
+			return err
+		}
+		l.foldFailure = failures[0]
+	}
+	if l.foldFailure == "" {
+		return nil
+	}
+	const text = "line %d of %s: no attached build can load %s/%s with this event: %s"
+	if im.skip || l.isExported { // skipping the line would leave a hole in its stream
+		im.app.NoteAbove(im.progress, "warning: "+text+"; it is imported nevertheless", l.number, im.source.name, im.topic, l.key, l.foldFailure)
+		return nil
+	}
+	remedy := "fix the line and run the import again (already imported events are skipped)"
+	if im.rows != nil {
+		remedy = "fix the row, or set the type of its column, as with --column NAME=text; then run the import again"
+	}
+	return command.WithHint(errs.New(errs.Invalid, text, l.number, im.source.name, im.topic, l.key, l.foldFailure),
+		remedy, "if you will deploy a build that reads the event, pass --unchecked")
+}
+
+// checkEvents calls Handlers.CheckEvents with some of the lines, and returns the failures by the index of their line.
+func (im *importer) checkEvents(lines []parsedLine, typesOnly bool, include func(*parsedLine) bool) (map[int]string, error) {
+	if im.unchecked.Load() {
+		return nil, nil
+	}
+	size := 0
+	for i := range lines {
+		size += lines[i].size()
+	}
+	encoded, messages := make([]byte, 0, size), make([]gestav1.ProposedEvent, len(lines))
+	q := &gestav1.CheckEventsRequest{Kind: im.topic, TypesOnly: typesOnly, Events: make([]*gestav1.ProposedEvent, 0, len(lines))}
+	indexes := make([]int, 0, len(lines))
+	for i := range lines {
+		l := &lines[i]
+		isValid := l.readErr == nil && l.parseErr == nil && utf8.ValidString(l.key)
+		if isValid && l.state == nil && include(l) { // an event with a snapshot is not folded
+			start := len(encoded)
+			encoded = eventwire.AppendEvent(encoded, &l.event)
+			messages[i].Key, messages[i].Event = l.key, encoded[start:]
+			q.Events = append(q.Events, &messages[i])
+			indexes = append(indexes, i)
+		}
+	}
+	r, err := im.server.CheckEvents(im.ctx, q)
+	switch client.CodeOf(err) {
+	case client.CodeUnsupported, client.CodeForbidden: // an older server, or a caller who may not read the topic
+		im.unchecked.Store(true)
+		return nil, nil
+	case client.CodeTooLarge: // the append reports the line
+		return nil, nil
+	}
+	im.hasStartedBuild.Store(r.GetHasStartedBuild())
+	failures := map[int]string{}
+	for _, f := range r.GetFailures() {
+		failures[indexes[f.GetIndex()]] = f.GetMessage()
+	}
+	return failures, err
+}
