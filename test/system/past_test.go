@@ -19,7 +19,11 @@ const pastNotCovered = "past_not_covered"
 // register registers a customer, as an import if the model has one in this step.
 func (s *system) register(person, email string) {
 	s.recordImport(false)
-	s.send(model.Customers, person, "Register", payload{Email: email, Note: s.note()})
+	if s.isImportable(person) {
+		s.importCustomer(person, email)
+	} else {
+		s.send(model.Customers, person, "Register", payload{Email: email, Note: s.note()})
+	}
 	s.recordImport(true)
 }
 
