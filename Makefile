@@ -101,7 +101,7 @@ BUF_VERSION := 1.57.2
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare bench-growth pgo mutate fuzz soak-hostile clean
-.PHONY: packages bench-init bench-restart test-core test-system test-system-long soak-system
+.PHONY: packages bench-init bench-restart bench-import test-core test-system test-system-long soak-system
 .NOTPARALLEL:
 
 ##@ Every day
@@ -325,6 +325,10 @@ bench-restart: build ## measure a restart under gesta dev, with and without --re
 	go build -o bin/bench/ ./bench/restart
 	bench/library/install.sh $(CURDIR)/bin/bench
 	@bin/bench/restart $(ARGS)
+
+bench-import: build ## measure gesta import with --command and with its check of events (ARGS='-rounds N -rows N -events N')
+	go build -o bin/bench/ ./bench/importbench
+	@bin/bench/importbench $(ARGS)
 
 bench-console: build ## measure the console's time to the first rows, and its heap during a live tail (ARGS='--events N --seconds N')
 	tools/console bench $(ARGS)
