@@ -197,7 +197,8 @@ func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets 
 			continue
 		}
 		removed = slices.DeleteFunc(removed, func(c rowmap.Change) bool { return check.isSuperseded(ctx, &c) })
-		u := &tables.Update{Table: m.Table, Removes: true, Write: func(db *dbfile.Conn) error { return invalidate(db, m.Table, r.shard, rest, removed) }}
+		write := func(db *dbfile.Conn) error { return invalidate(db, m.Table, r.shard, rest, removed) }
+		u := &tables.Update{Table: m.Table, Write: write, Removes: true}
 		if len(removed) > 0 {
 			u.Advance = setDirty
 		}
@@ -212,7 +213,8 @@ func setDirty(c *tables.Cursor) { c.Dirty = true }
 
 // readChunks returns the next chunks that may have sources at or after an offset.
 func (r *runner) readChunks(t *tables.Table, first uint64) (chunks []chunk, err error) {
-	err = r.writer.Query(t, "select id, events from "+t.InternalName(" sources")+" where id between ? and ? order by id limit ?", func(row *sqlite.Stmt) error {
+	sql := "select id, events from " + t.InternalName(" sources") + " where id between ? and ? order by id limit ?"
+	err = r.writer.Query(t, sql, func(row *sqlite.Stmt) error {
 		chunks = append(chunks, chunk{last: uint64(row.Column(0).Int()) - chunkID(r.shard, 0), data: []byte(row.Column(1).Text())})
 		return nil
 	}, chunkID(r.shard, first), chunkID(r.shard+1, 0)-1, chunksPerCommit)
@@ -278,7 +280,7 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 		return err
 	}
 	if len(keys) == 0 {
-		return r.commit(&tables.Update{Table: m.Table, Write: tables.SaveProgress, Advance: func(c *tables.Cursor) { c.Dirty, c.Purged = false, c.Removal }})
+		return r.saveCursor(m.Table, func(c *tables.Cursor) { c.Dirty, c.Purged = false, c.Removal })
 	}
 	if err = r.recomputeStreams(ctx, m, keys); err == nil {
 		r.limit = min(2*r.limit, maxBatchEvents)
@@ -297,7 +299,7 @@ func (r *runner) purgeDirtyStreams(t *tables.Table) error {
 			return err
 		}
 		if len(keys) == 0 {
-			return r.commit(&tables.Update{Table: t, Write: tables.SaveProgress, Advance: func(c *tables.Cursor) { c.Purged = c.Removal }})
+			return r.saveCursor(t, func(c *tables.Cursor) { c.Purged = c.Removal })
 		}
 		changes := purgesOf(keys)
 		if _, err := r.shrinkLongStreams(t, changes); err != nil {
@@ -354,7 +356,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		// Retried streams are not dirty yet, and queries must not see a part of their events.
 		interrupts := done == nil && !m.Dirty
 		advance := func(c *tables.Cursor) { c.Dirty = c.Dirty || interrupts }
-		return r.commit(&tables.Update{Table: m.Table, Mapped: mapped, Advance: advance, Removes: true, Write: func(db *dbfile.Conn) error {
+		write := func(db *dbfile.Conn) error {
 			err := m.WriteChanges(db, r.shard, all, nil)
 			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
 				err = markDirty(db, m.Table, r.shard, keys[i])
@@ -363,7 +365,8 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 				return err
 			}
 			return markClean(db, m.Table, r.shard, done)
-		}})
+		}
+		return r.commit(&tables.Update{Table: m.Table, Write: write, Advance: advance, Mapped: mapped, Removes: true})
 	}
 	for _, key := range keys {
 		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(m.Plan.Topic), Key: []byte(key), From: event.Point{Kind: event.Start}}

@@ -211,7 +211,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 			r.caughtUp = true
 			return false, nil
 		}
-		if err := r.commit(&tables.Update{Table: m.Table, Write: tables.SaveProgress, Advance: func(c *tables.Cursor) { c.Built = true }}); err != nil {
+		if err := r.saveCursor(m.Table, func(c *tables.Cursor) { c.Built = true }); err != nil {
 			return false, err
 		}
 		r.scheduler.wakeReconciler()
@@ -272,6 +272,11 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 }
 
 func (r *runner) commit(updates ...*tables.Update) error { return r.writer.Commit(r.shard, updates...) }
+
+// saveCursor changes a table's cursor, and saves it although no row changes.
+func (r *runner) saveCursor(t *tables.Table, advance func(*tables.Cursor)) error {
+	return r.commit(&tables.Update{Table: t, Write: tables.SaveProgress, Advance: advance})
+}
 
 // mapBatch returns the update that advances a table through a batch.
 func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*tables.Update, error) {

@@ -118,7 +118,7 @@ func (r *runner) loadSourceTypes(ctx context.Context, m member) error {
 	if err := r.followDefinitions(ctx, m, m.Offset); err != nil {
 		return err
 	}
-	return r.commit(&tables.Update{Table: m.Table, Write: tables.SaveProgress, Advance: func(*tables.Cursor) {}})
+	return r.saveCursor(m.Table, func(*tables.Cursor) {})
 }
 
 // inferInitialSnapshot returns cursor.Initial after a table's next records. Release 0.5 depends on it after a rollback, so

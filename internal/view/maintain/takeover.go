@@ -19,7 +19,7 @@ func (r *runner) followTakeover(ctx context.Context, m member) error {
 	if err != nil || clean == m.CleanTakeover {
 		return err
 	}
-	return r.commit(&tables.Update{Table: m.Table, Write: tables.SaveProgress, Advance: func(c *tables.Cursor) { c.CleanTakeover = clean }})
+	return r.saveCursor(m.Table, func(c *tables.Cursor) { c.CleanTakeover = clean })
 }
 
 // watchTakeover updates table.hasForeignRows for a layout, which may be nil.

@@ -196,7 +196,7 @@ func appendMember(doc []byte, name string, value filter.Result) []byte {
 }
 
 // convertCaptured returns the stored form of a captured column's value.
-func convertCaptured(value filter.Result, c *sourceColumn) (any, error) {
+func convertCaptured(value filter.Result, c *SourceColumn) (any, error) {
 	if value.Kind == filter.None {
 		return nil, errUnchanged
 	}

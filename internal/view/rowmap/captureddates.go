@@ -12,7 +12,7 @@ import (
 // statements on those columns warn.
 
 // mayHaveDates includes all arrays, because a layout of release 0.5 lacks the types of their elements.
-func (c *sourceColumn) mayHaveDates() bool {
+func (c *SourceColumn) mayHaveDates() bool {
 	return c.Kind == tabledef.Date || c.Kind == tabledef.Array
 }
 

@@ -21,7 +21,7 @@ import (
 type Layout struct {
 	// Offset is that of the newest definition that the layout reflects.
 	Offset  uint64         `json:"offset"`
-	Columns []sourceColumn `json:"columns"`
+	Columns []SourceColumn `json:"columns"`
 	// Engine, Key and Types, which is parallel to Columns, do not affect the rows. Release 0.5 drops them.
 	Engine tabledef.Engine `json:"engine,omitempty"`
 	Key    []string        `json:"key,omitempty"`
@@ -36,8 +36,8 @@ type Layout struct {
 	Takeovers []Takeover `json:"takeovers,omitempty"`
 }
 
-// sourceColumn is a column of a captured table.
-type sourceColumn struct {
+// SourceColumn is a column of a captured table.
+type SourceColumn struct {
 	Name string        `json:"name"`
 	Kind tabledef.Kind `json:"kind"`
 	Type string        `json:"type"` // in the view
@@ -58,13 +58,13 @@ func (l *Layout) Equal(other *Layout) bool {
 	if l == nil || other == nil {
 		return l == other
 	}
-	return slices.EqualFunc(l.Columns, other.Columns, func(a, b sourceColumn) bool {
+	return slices.EqualFunc(l.Columns, other.Columns, func(a, b SourceColumn) bool {
 		return a.Name == b.Name && a.Kind == b.Kind && a.Type == b.Type && slices.Equal(a.Earlier, b.Earlier)
 	})
 }
 
 // at returns the column's name in the event at an offset or, if it did not exist then, its initial value.
-func (c *sourceColumn) at(offset uint64) ColumnChange {
+func (c *SourceColumn) at(offset uint64) ColumnChange {
 	found := ColumnChange{Name: c.Name}
 	for _, earlier := range c.Earlier {
 		if offset < earlier.Offset {
@@ -147,7 +147,7 @@ func LayoutOf(versions []TableVersion) (*Layout, error) {
 		if c.Type.Kind == tabledef.Int && c.Type.Unsigned && c.Type.Bits >= 64 {
 			columnType = "decimal"
 		}
-		l.Columns = append(l.Columns, sourceColumn{c.Name, c.Type.Kind, columnType, changesOf(c, versions)})
+		l.Columns = append(l.Columns, SourceColumn{c.Name, c.Type.Kind, columnType, changesOf(c, versions)})
 		l.Types = append(l.Types, c.Type)
 	}
 	return l, nil
@@ -247,7 +247,7 @@ func (l *Layout) indexes(declared [][]string, names []string) [][]string {
 	}
 	var key []string
 	for _, name := range l.Key {
-		if i := slices.IndexFunc(l.Columns, func(c sourceColumn) bool { return c.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(l.Columns, func(c SourceColumn) bool { return c.Name == name }); i >= 0 {
 			key = append(key, names[i])
 		}
 	}

@@ -23,7 +23,7 @@ type Plan struct {
 	// Columns lists the built-in columns, then those of a captured table, then the view's own, then _error.
 	Columns []Column
 	// Source lists the columns of the captured table.
-	Source []sourceColumn
+	Source []SourceColumn
 	// OfCapturedTable is set if the expressions evidently read the row events of a captured table.
 	OfCapturedTable bool
 	// MayUseInt64Text is set if an expression may depend on the text of a 64-bit integer in a state.

@@ -96,7 +96,8 @@ func (d *Demand) Foremost(shard uint32) (offset uint64) {
 func (d *Demand) hasSeveralRunners() bool {
 	for _, t := range d.Tables {
 		for shard, l := range t.Lanes {
-			if slices.ContainsFunc(d.Tables, func(other *Table) bool { return other.Lanes[shard] != nil && other.Lanes[shard].Runner != l.Runner }) {
+			isElsewhere := func(other *Table) bool { return other.Lanes[shard] != nil && other.Lanes[shard].Runner != l.Runner }
+			if slices.ContainsFunc(d.Tables, isElsewhere) {
 				return true
 			}
 		}
@@ -108,7 +109,9 @@ func (d *Demand) hasSeveralRunners() bool {
 func (d *Demand) needsOnlyAlignment() bool {
 	for _, t := range d.Tables {
 		for shard, l := range t.Lanes {
-			if c := t.progress.Cursors[shard]; !c.Built || c.Dirty || l.cause != nil || t.dropped || d.Foremost(shard) < d.Marks[shard].Offset {
+			c := t.progress.Cursors[shard]
+			canAdvance := c.Built && !c.Dirty && l.cause == nil && !t.dropped
+			if !canAdvance || d.Foremost(shard) < d.Marks[shard].Offset {
 				return false
 			}
 		}

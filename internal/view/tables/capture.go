@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event/coverage"
@@ -126,26 +125,4 @@ func (t *Table) checkTakeover(l *rowmap.Layout, offset uint64) *coverage.Uncover
 		return nil
 	}
 	return &coverage.Uncovered{Span: coverage.Span{Reason: coverage.ForeignRows}}
-}
-
-// CheckPastColumns returns a warning for each captured column that a statement depends on, but that the table did not have
-// with its current type at an offset. reads reports whether the statement reads one of the view's columns.
-func (t *Entry) CheckPastColumns(offset uint64, reads func(column string) bool) (warnings []notice.Notice) {
-	l := t.Table.Capture.NewestLayout.Load()
-	if l == nil {
-		return nil
-	}
-	for _, origin := range l.Origins {
-		if offset >= origin.Offset || !t.Table.Plan.DependsOn(origin.Name, reads) {
-			continue
-		}
-		change := "did not exist"
-		if origin.Retyped {
-			change = "had another type"
-		}
-		since := coveragelog.FormatTime(time.Unix(0, origin.Time))
-		cause := "column " + origin.Name + " " + change + " before " + since + "; omit it, or query a later time"
-		warnings = append(warnings, DiffersFromTable(cmp.Or(t.HistoryOf, t).Name, cause))
-	}
-	return warnings
 }

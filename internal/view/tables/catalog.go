@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view/rowmap"
 )
 
 // Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema, the planner's
@@ -16,30 +15,6 @@ type Catalog struct {
 	Tables map[string]*Entry
 
 	started startedViews
-}
-
-// Entry describes the table of a view.
-type Entry struct {
-	// Name is the plain name, which statements and permissions use. Stored is the name in the file.
-	Name, Stored string
-	Topic        string
-	// Columns includes the built-in columns.
-	Columns []rowmap.Column
-	Search  []string
-	Indexes [][]string
-	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
-	History, HistoryOf *Entry
-
-	Table  *Table
-	layout *rowmap.Layout // nil unless the view is captured
-}
-
-// PrimaryKey returns the columns that identify a row.
-func (t *Entry) PrimaryKey() []string {
-	if t.HistoryOf != nil {
-		return append(t.Table.Plan.PrimaryKey(), "_from")
-	}
-	return t.Table.Plan.PrimaryKey()
 }
 
 // Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.
@@ -60,5 +35,14 @@ func ownerOf(name string, lookup func(name string) *Entry) *Entry {
 	return nil
 }
 
-// IsBuilt reports whether the table has reached the end of every shard at least once.
-func (t *Entry) IsBuilt() bool { return t.Table.building.Load() == nil }
+// addHistory adds the history table of a view to the catalog, if it has one.
+func (c *Catalog) addHistory(v *Entry) {
+	if !v.Table.KeepsHistory || v.Table.Def.HistoryHidden {
+		return
+	}
+	v.History = &Entry{
+		Name: v.Name + resource.HistorySuffix, Stored: v.Stored + resource.HistorySuffix, Topic: v.Topic,
+		Columns: v.Table.historyColumns(), Indexes: v.Indexes, HistoryOf: v, Table: v.Table, layout: v.layout,
+	}
+	c.Tables[v.History.Stored] = v.History
+}

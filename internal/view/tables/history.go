@@ -5,10 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
-	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // A view with history has a second table, with one row for each version of each of its rows. A version is valid from the
@@ -19,7 +17,8 @@ const OpenEnd = math.MaxInt64
 
 // versionColumns follow the view's columns in its history table.
 var versionColumns = []rowmap.Column{
-	{"valid_from", "timestamp"}, {"valid_to", "timestamp"}, {"_shard", "integer"}, {"_from", "integer"}, {"_to", "integer"},
+	{Name: "valid_from", Type: "timestamp"}, {Name: "valid_to", Type: "timestamp"},
+	{Name: "_shard", Type: "integer"}, {Name: "_from", Type: "integer"}, {Name: "_to", Type: "integer"},
 }
 
 // historyColumns returns the columns of the table's history, or nil if it has none.
@@ -90,48 +89,4 @@ func (w *versionWriter) write(i int) error {
 		return w.db.Exec(w.add, c.Key, c.Time(), ender.Time(), w.shard, c.Offset, ender.Offset)
 	}
 	return w.db.Exec(w.add, c.Key, c.Time(), nil, w.shard, c.Offset, int64(OpenEnd))
-}
-
-// addHistory adds the history table of a view to the catalog, if it has one.
-func (c *Catalog) addHistory(v *Entry) {
-	if !v.Table.KeepsHistory || v.Table.Def.HistoryHidden {
-		return
-	}
-	v.History = &Entry{
-		Name: v.Name + resource.HistorySuffix, Stored: v.Stored + resource.HistorySuffix, Topic: v.Topic,
-		Columns: v.Table.historyColumns(), Indexes: v.Indexes, HistoryOf: v, Table: v.Table, layout: v.layout,
-	}
-	c.Tables[v.History.Stored] = v.History
-}
-
-// Shards returns the shards of the table's topic, in ascending order.
-func (t *Entry) Shards() []uint32 { return t.Table.Shards }
-
-// validAt returns the condition for the versions that are valid at the offsets of sqlite.Conn.SetPast.
-func (t *Entry) validAt() string {
-	shard := "_shard"
-	if shards := t.Shards(); len(shards) == 1 {
-		shard = fmt.Sprint(shards[0]) // a constant can bound the scan of an index
-	}
-	return fmt.Sprintf("_to > %[1]s(%[2]s) and _from <= %[1]s(%[2]s)", sqlite.Quote(sqlite.PastFunction), shard)
-}
-
-// PastRows returns a query for the rows that a view with history had at the offsets of sqlite.Conn.SetPast.
-func (t *Entry) PastRows() string {
-	var names []string
-	for _, c := range t.Columns {
-		names = append(names, c.Name)
-	}
-	return "select " + sqlite.QuoteList(names) + " from main." + sqlite.Quote(t.History.Name) + " where " + t.validAt()
-}
-
-// ErrorCheck returns a query for a history table that returns 1 if some version has an error. If past is set, only the
-// versions of PastRows count, unless there are too many errors to examine.
-func (t *Entry) ErrorCheck(past bool) string {
-	failed := "from " + sqlite.Quote(t.Stored) + " indexed by " + t.Table.InternalName(" history errors") + " where _error is not null"
-	if !past {
-		return "select exists (select 1 " + failed + ")"
-	}
-	return fmt.Sprintf("select count(*) = %[1]d or max(valid) is true from (select %[2]s as valid %[3]s limit %[1]d)",
-		maxCountedErrors, t.validAt(), failed)
 }

@@ -12,7 +12,9 @@ import (
 
 // allIndexes returns the indexes that the table has under a spec.
 func (t *Table) allIndexes(spec *resource.View) []indexes.Index {
-	indexed := indexes.Table{ID: t.id, Columns: t.Plan.Columns, HistoryColumns: t.historyColumns(), PrimaryKey: t.Plan.PrimaryKey()}
+	indexed := indexes.Table{
+		ID: t.id, Columns: t.Plan.Columns, HistoryColumns: t.historyColumns(), PrimaryKey: t.Plan.PrimaryKey(),
+	}
 	return indexed.All(spec)
 }
 

@@ -7,20 +7,6 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// Notations returns the ways in which a column without a type has stored its values, for the warning about a number
-// that is compared with text. Like HasOnlyText, it changes before a value is committed. That alone would not do: it is
-// also true for an empty view, where total > 100 is no mistake.
-func (t *Entry) Notations(column int) sqlite.Notations {
-	if !t.Table.Plan.IsUntyped(column) {
-		return 0
-	}
-	held := sqlite.Notations(t.Table.heldText[column].Load())
-	if !t.HasOnlyText(column) {
-		held |= sqlite.AsNumber
-	}
-	return held
-}
-
 // observeText records the notation of a column's text.
 func (t *Table) observeText(column int, text string) {
 	if t.Plan.IsUntyped(column) {

@@ -35,14 +35,6 @@ const (
 	MostlyNulls
 )
 
-// Nulls returns the share of NULLs in a column when its statistics were last saved.
-func (t *Entry) Nulls(column int) Nulls {
-	if nulls := t.Table.statistics.published.Load(); nulls != nil && t.HistoryOf == nil {
-		return (*nulls)[column]
-	}
-	return SomeNulls
-}
-
 // tableCounts is the result of counting a table.
 type tableCounts struct {
 	Indexes indexes.Counts `json:"indexes"`
@@ -187,7 +179,8 @@ func writeStatistics(db *dbfile.Conn, changed []*Table) error {
 		return err
 	}
 	for _, t := range changed {
-		err := db.Exec("delete from sqlite_stat1 where tbl in (?, ?)", sqlite.Unquote(t.Names.Rows), sqlite.Unquote(t.Names.History))
+		err := db.Exec("delete from sqlite_stat1 where tbl in (?, ?)",
+			sqlite.Unquote(t.Names.Rows), sqlite.Unquote(t.Names.History))
 		if err != nil {
 			return err
 		}

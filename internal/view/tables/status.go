@@ -86,8 +86,8 @@ func (t *Table) Warnings() (all []notice.Notice) {
 	if resource.IsStartedView(t.Def.Name) { // the start has checked its fields, and an optional one may never have been set
 		return all
 	}
-	for _, x := range t.Plan.MissingFields(&p.Observations) {
-		if t.IsBuilt() {
+	if t.IsBuilt() {
+		for _, x := range t.Plan.MissingFields(&p.Observations) {
 			all = append(all, notice.New(notice.MissingField,
 				"view %s: %s reads a field that no retained event or state has (%.100s); check its spelling", name, x.Field(), x))
 		}

@@ -131,7 +131,8 @@ func (t *Table) InternalName(suffix string) string { return indexes.InternalName
 // namesUnder returns the names that the table has under a definition.
 func (t *Table) namesUnder(d *Definition) indexes.Names {
 	n := indexes.Names{
-		ID: t.id, Rows: t.InternalName(""), History: t.InternalName(resource.HistorySuffix), Search: t.InternalName(resource.SearchSuffix),
+		ID: t.id, Rows: t.InternalName(""),
+		History: t.InternalName(resource.HistorySuffix), Search: t.InternalName(resource.SearchSuffix),
 	}
 	if d.Serving {
 		n.Rows, n.Search = sqlite.Quote(d.Name), sqlite.Quote(d.Name+resource.SearchSuffix)
@@ -148,7 +149,8 @@ func (t *Table) create(db *dbfile.Conn, n indexes.Names) error {
 		create table %s (id integer primary key, events blob);
 		create table %s (shard integer, key text, primary key (shard, key)) without rowid;
 		create table %s (id integer);`,
-		rowmap.CreateTable(n.Rows, t.Plan.Columns), t.InternalName(" sources"), t.InternalName(" dirty"), t.InternalName(" unindexed"))
+		rowmap.CreateTable(n.Rows, t.Plan.Columns),
+		t.InternalName(" sources"), t.InternalName(" dirty"), t.InternalName(" unindexed"))
 	if t.KeepsHistory {
 		ddl += rowmap.CreateTable(n.History, t.historyColumns())
 	}

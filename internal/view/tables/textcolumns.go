@@ -9,12 +9,6 @@ import (
 // A column without a type must be converted for a comparison with a key, which rules out some plans. That is unnecessary
 // for a text column: one that has never held a number.
 
-// HasOnlyText reports whether a column without a type has never held a number. It becomes false before the first number is
-// committed, so true applies to every snapshot that has begun.
-func (t *Entry) HasOnlyText(column int) bool {
-	return column < len(t.Table.onlyText) && t.Table.onlyText[column].Load()
-}
-
 // textColumns returns the indexes of the text columns. It never returns nil.
 func (t *Table) textColumns() []int {
 	columns := []int{}
@@ -51,10 +45,4 @@ func (t *Table) loadTextColumns(db *dbfile.Conn) (err error) {
 		t.onlyText[i].Store(err == nil && slices.Contains(columns, i))
 	}
 	return err
-}
-
-// HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state, and whether it has
-// held only numbers. Both change before the value is committed.
-func (t *Entry) HasInt64(column int) (has, onlyNumbers bool) {
-	return t.Table.Plan.HasInt64(column)
 }
