@@ -9,6 +9,32 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
+// This file handles the tables that an earlier release has written, which includes those that it continued after a
+// rollback. A release drops the fields of progress that it does not know, so a missing field identifies such a table.
+
+// rebuildReasons lists why the rows of an earlier release may be wrong. Such a table serves, with a warning, until a
+// new one has been built. A future correction adds a row that looks only at the view's definition, and not at its rows
+// or the log.
+var rebuildReasons = []struct {
+	applies func(*Table) bool
+	// supersedes also marks the serving table as Definition.Superseded. Such rows come first.
+	supersedes bool
+}{
+	{applies: (*Table).hasLegacyRows, supersedes: true},
+	{applies: (*Table).mayHaveRefusedZoneNames},
+	{applies: (*Table).lacksInt64Text},
+}
+
+// needsRebuild reports whether one of rebuildReasons applies to the table, and whether that supersedes it.
+func (t *Table) needsRebuild() (needed, superseded bool) {
+	for _, reason := range rebuildReasons {
+		if reason.applies(t) {
+			return true, reason.supersedes
+		}
+	}
+	return false, false
+}
+
 // hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
 // as patches, and did not update a view with the name that upserts use. The caller holds tableSet.mu.
 func (t *Table) hasLegacyRows() bool {
@@ -40,6 +66,9 @@ func (t *Table) mayHaveInt64Columns() bool {
 	return false
 }
 
+// mayHaveRefusedZoneNames reports what loadZoneNames has found.
+func (t *Table) mayHaveRefusedZoneNames() bool { return !t.progress.ZoneNames }
+
 // refusedZoneName matches the _error of a row whose time with a zone name did not fit its column in release 0.5.
 const refusedZoneName = `*[0-9Z][[]*does not fit the type timestamp*`
 
@@ -66,12 +95,6 @@ func (t *Table) loadZoneNames(db *dbfile.Conn) error {
 		"select exists (select 1 from "+rows+" where _error is not null and _error glob ?)", pattern)
 	p.ZoneNames = refused == 0
 	return err
-}
-
-// needsRepair reports whether a table must be built again, because an earlier release may have computed wrong rows. The
-// caller holds the read lock.
-func (t *Table) needsRepair() bool {
-	return !t.progress.ZoneNames || t.lacksInt64Text()
 }
 
 // inferVersions completes the progress of a table that release 32ad92ea has written. After a rollback, that release

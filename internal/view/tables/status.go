@@ -122,7 +122,8 @@ func (s *Set) ReplacementReason(t *Table) string {
 func (t *Table) IsOutdated() bool {
 	l := t.Capture.NewestLayout.Load()
 	hasOldLayout := !t.Def.Layout.Equal(l) || l.LacksSourceTypes()
-	return hasOldLayout || t.hasLegacyRows() || t.needsRepair()
+	needsRebuild, _ := t.needsRebuild()
+	return hasOldLayout || needsRebuild
 }
 
 // BuildProgress returns the Fraction of the last commit, and reports false once the table is built. It needs no lock.

@@ -117,7 +117,8 @@ func (t *Table) IsBuilt() bool {
 // Computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
 // tableSet.mu.
 func (t *Table) Computes(want *Definition) bool {
-	if !t.Def.Layout.Equal(want.Layout) || t.hasLegacyRows() {
+	_, superseded := t.needsRebuild()
+	if superseded || !t.Def.Layout.Equal(want.Layout) {
 		return false
 	}
 	a, b := t.Def.Spec, want.Spec

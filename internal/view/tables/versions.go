@@ -67,7 +67,7 @@ func (s *Set) SelectTables(want *Definition) (chosen Selection) {
 		if t.Def.Serving {
 			chosen.Serving = t
 		}
-		if t.needsRepair() {
+		if needed, _ := t.needsRebuild(); needed {
 			continue
 		}
 		if t.Computes(want) && t.Def.Serving {
