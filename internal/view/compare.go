@@ -43,7 +43,7 @@ func (m *comparer) isCurrent(c *comparison) bool {
 }
 
 // compare returns the current comparison. It parses resources only after a change. The caller must not hold
-// tableSet.mu. With strict, it also compares metadata that may be older than the file, which is the source of the
+// the set's lock. With strict, it also compares metadata that may be older than the file, which is the source of the
 // access rules.
 func (m *comparer) compare(strict bool) *comparison {
 	if c := m.last.Load(); m.isCurrent(c) {

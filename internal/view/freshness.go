@@ -58,7 +58,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
 		case difference == redefined && slices.Contains(n.current, t.Def.Name):
 			v.waitFor, v.obstacle = t, "its new definition is not ready: "+s.tables.ReplacementReason(t)
-		case n.demand.Marks != nil && t.AwaitsFoldCheck(): // before isValid, because the check can end in between
+		case n.demand.Marks != nil && t.AwaitsFoldCheck(): // before IsValid, because the check can end in between
 			v.waitFor, v.obstacle = t, tables.FoldCheckReason
 		case t.IsForeign() || (n.demand.Marks != nil && !t.IsValid()):
 			v.waitFor, v.obstacle = t, "its table is being replaced"

@@ -25,7 +25,7 @@ type prober struct {
 	tables    *tables.Set
 	refresher *refresher
 
-	findings findings // guarded by tableSet.mu, because live queries wait for new ones
+	findings findings // guarded by the set's lock, because live queries wait for new ones
 }
 
 // findings holds the results of the probes.

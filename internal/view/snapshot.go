@@ -69,9 +69,9 @@ type Snapshot struct {
 
 	store     *Store
 	demand    tables.Demand
-	changes   uint64           // see countChanges
+	changes   uint64           // see tables.CountChanges
 	key       *tables.KeyWatch // see Request.Key
-	published uint64           // see tableSet.published
+	published uint64           // see tables.Set.Version
 	probes    uint64           // see findings.count
 	stale     bool
 	current   []string // see Request.Current

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// adoptedPages is the number of pages after which adoptPages saves its progress. A checkpoint may wait for their sync.
+	// adoptedPages is the number of pages after which AdoptPages saves its progress. A checkpoint may wait for their sync.
 	adoptedPages = 2048
 	// corruptionReportTime is how long corruption is a problem. The rebuild may be too short for an alert.
 	corruptionReportTime = 24 * time.Hour
@@ -44,7 +44,7 @@ func (f *File) AdoptPages(ctx context.Context, logger *slog.Logger) {
 	logger.Info("added checksums to the file of the views", "file", f.Path)
 }
 
-// HasPendingPages reports whether adoptPages has yet to clear some pages.
+// HasPendingPages reports whether AdoptPages has yet to clear some pages.
 func (f *File) HasPendingPages() bool { return f.pages.Pending() > 0 }
 
 // ReportUnusable logs why a file is being replaced. Corruption also becomes a problem.

@@ -30,7 +30,7 @@ const (
 type Dir struct {
 	// Path is created with the first database.
 	Path string
-	// Node is this node's ID, and cluster returns the cluster's.
+	// Node is this node's ID, and Cluster returns the cluster's.
 	Node    string
 	Cluster func() string
 	Logger  *slog.Logger
@@ -105,7 +105,7 @@ func (d *Dir) Create(ctx context.Context) (*File, error) {
 
 // OpenExisting returns the first file of an earlier run that it can open and load accepts, or nil if there is none.
 func (d *Dir) OpenExisting(ctx context.Context, load func(*File) error) *File {
-	entries, _ := os.ReadDir(d.Path) // removeStrays reports the error
+	entries, _ := os.ReadDir(d.Path) // RemoveStrays reports the error
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != ".db" {
 			continue

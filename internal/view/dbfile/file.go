@@ -26,8 +26,7 @@ const (
 	yieldInterval = 5 * time.Millisecond
 
 	// With synchronous = normal, only checkpoints sync. A power failure can lose commits, but their positions are lost
-	// with them. See "Erasure" in ../DESIGN.md for secure_delete, and package pages for page_size
-	// and max_page_count.
+	// with them. See "Erasure" in ../DESIGN.md for secure_delete, and package pages for page_size and max_page_count.
 	settings = `pragma page_size = 4096; pragma journal_mode = wal; pragma synchronous = normal; pragma secure_delete = on;
 		pragma max_page_count = 33554431; pragma wal_autocheckpoint = 0; pragma journal_size_limit = 8388608;
 		pragma cache_size = -32768`
@@ -58,7 +57,7 @@ type File struct {
 	running sync.WaitGroup
 	damage  atomic.Pointer[error] // why the file must be replaced
 
-	waitingRunners atomic.Int32 // see withConnForRunner
+	waitingRunners atomic.Int32 // see WithConnForRunner
 
 	mu   sync.Mutex // the file lock, which guards conn
 	conn *Conn
@@ -82,8 +81,8 @@ func (f *File) WithConn(use func(*Conn) error) error {
 	return use(f.conn)
 }
 
-// WithConnForRunner is like withConn, for work that a query may be waiting for. Background work that holds the lock ends
-// early meanwhile; see hasWaitingRunners.
+// WithConnForRunner is like WithConn, for work that a query may be waiting for. Background work that holds the lock ends
+// early meanwhile; see HasWaitingRunners.
 func (f *File) WithConnForRunner(use func(*Conn) error) error {
 	f.AddWaitingRunners(1)
 	f.mu.Lock()
@@ -106,7 +105,7 @@ func (f *File) Transact(write func(*Conn) error) error {
 	})
 }
 
-// AddWaitingRunners counts the callers that wait in withConnForRunner. Only tests call it directly, because a goroutine
+// AddWaitingRunners counts the callers that wait in WithConnForRunner. Only tests call it directly, because a goroutine
 // that really waited for the lock would stop virtual time.
 func (f *File) AddWaitingRunners(n int32) { f.waitingRunners.Add(n) }
 
@@ -143,7 +142,7 @@ func (f *File) CheckpointAbove(bytes int64) {
 	}
 }
 
-// PinnedLogBytes returns the size of the commits that no checkpoint has copied. Above checkpointBytes, the cause is a
+// PinnedLogBytes returns the size of the commits that no checkpoint has copied. Above CheckpointBytes, the cause is a
 // reader.
 func (f *File) PinnedLogBytes() int64 { return f.pages.UncopiedBytes() }
 

@@ -13,7 +13,7 @@ type Readers struct {
 	open map[*Reader]struct{}
 }
 
-// Reader is a read transaction. interrupt may be nil, and must not block.
+// Reader is a read transaction. Interrupt may be nil, and must not block.
 type Reader struct{ Interrupt func(error) }
 
 // Add registers a read transaction that has begun.

@@ -17,7 +17,7 @@ import (
 // A build is used in this order: Start; then SortNext, Open and Advance while it HasRows; Finish; and Adopt. From Start
 // on, each transaction that changes rows calls Update.
 type Build struct {
-	// Index is what the build fills, and hidden the ID of the hidden table. Neither changes.
+	// Index is what the build fills, and Hidden the ID of the hidden table. Neither changes.
 	Index  Index
 	Hidden int64
 

@@ -12,9 +12,9 @@ import (
 
 // Names has the quoted names of the objects that hold a table's data. They change when the table begins to serve.
 type Names struct {
-	// ID is that of the table in @tables. It is part of the names that never change; see internalName.
+	// ID is that of the table in @tables. It is part of the names that never change; see InternalName.
 	ID int64
-	// Rows is the table itself, history has the versions of its rows, and search is its full-text table.
+	// Rows is the table itself, History has the versions of its rows, and Search is its full-text table.
 	Rows, History, Search string
 }
 
@@ -25,7 +25,7 @@ func InternalName(id int64, suffix string) string { return sqlite.Quote(fmt.Spri
 type Table struct {
 	// ID is that of the table in @tables.
 	ID int64
-	// Columns are those of the rows. historyColumns are those of their versions, or nil without a history.
+	// Columns are those of the rows. HistoryColumns are those of their versions, or nil without a history.
 	Columns, HistoryColumns []rowmap.Column
 	// PrimaryKey names the columns that identify a row.
 	PrimaryKey []string

@@ -13,7 +13,7 @@ import (
 // exhausted. And the table NAME_search_idx separates pages by a prefix of each page's first term, which may be the whole
 // term and outlives it. The layout is described at the top of SQLite's fts5_index.c.
 
-// pagesPerCommit limits how long clearSearch delays a query that waits for the writer.
+// pagesPerCommit limits how long ClearSearch delays a query that waits for the writer.
 const pagesPerCommit = 64
 
 // ClearSearch removes deleted terms from the full-text table with a quoted name, in short transactions. It calls exists

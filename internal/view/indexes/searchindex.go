@@ -16,7 +16,7 @@ const searchStepBytes = 64 << 10
 
 const tokenizerOption = "tokenize = " + sqlite.Tokenizer
 
-// searchIndex implements tableIndex for the full-text table. A build fills a second one, and then renames it.
+// searchIndex implements Index for the full-text table. A build fills a second one, and then renames it.
 type searchIndex struct {
 	columns      []string
 	tableColumns []rowmap.Column // those of the indexed table
@@ -51,7 +51,7 @@ func (x searchIndex) declare(search string) string {
 		"insert into " + search + " (" + search + ", rank) values ('secure-delete', 1);"
 }
 
-// triggers returns the statements that create the table's triggers. They only list the changed rows, and updateSearch
+// triggers returns the statements that create the table's triggers. They only list the changed rows, and UpdateSearch
 // indexes them together, because FTS5 writes a segment for each statement that a trigger runs.
 func (x searchIndex) triggers(n Names) string {
 	var differs []string

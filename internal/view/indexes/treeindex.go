@@ -14,7 +14,7 @@ import (
 // validity ends each index of a history table, so that a query of the past skips other versions without reading them.
 const validity = "_to, _from, _shard"
 
-// treeIndex implements tableIndex for an ordinary index. A build creates it on an empty table with the same columns,
+// treeIndex implements Index for an ordinary index. A build creates it on an empty table with the same columns,
 // writes the entries of the view's rows directly, and then moves it.
 type treeIndex struct {
 	name      string   // quoted

@@ -18,7 +18,7 @@ const (
 	stepsPerBatch = 32
 	// stepPages limits the pages that one step deletes, unless they are those of one row.
 	stepPages = 32
-	// busyCheckpointBytes replaces checkpointBytes between batches while queries are waiting for runners, because a
+	// busyCheckpointBytes replaces CheckpointBytes between batches while queries are waiting for runners, because a
 	// checkpoint occupies the writer too.
 	busyCheckpointBytes = 1 << 20
 	// maxPinnedWait limits the pause for Batching.PinnedBytes.

@@ -77,7 +77,7 @@ func loadDueErasures(o *Options, f *dbfile.File) *dueErasures {
 	return d
 }
 
-// waitFor reports whether a receipt may be waiting because of an entry of Store.Erased. That is assumed if the
+// waitFor reports whether a receipt may be waiting because of an entry of Set.Erased. That is assumed if the
 // erasures have been unreadable for readerTimeout.
 func (d *dueErasures) waitFor(ctx context.Context, p retention.ViewProgress) bool {
 	if p.Topic == "" {

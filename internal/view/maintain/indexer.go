@@ -23,7 +23,7 @@ var errBuildEnded = errors.New("the index is no longer needed")
 // indexer completes the builds of indexes, one at a time.
 type indexer struct {
 	*batcher
-	reconcile chan struct{} // see reconciler.wake
+	reconcile chan struct{} // see Reconciler.wake
 }
 
 // indexJob is the build of an index, with its table.

@@ -24,7 +24,7 @@ type Reconciler struct {
 	tables *tables.Set
 
 	wake      chan struct{}
-	requested atomic.Uint64 // counts the calls of request
+	requested atomic.Uint64 // counts the calls of Request
 
 	// The remaining fields belong to the open file. writer is nil while there is none.
 	writer                   *tables.Writer
@@ -129,7 +129,7 @@ func (r *Reconciler) reconcile(ctx context.Context, views []resource.Resource) e
 	return strays
 }
 
-// Resume installs the file of an earlier run, if there is a usable one, and deletes all others.
+// Resume installs the file of an earlier run, if there is a usable one, and deletes all others. It needs no quorum.
 func (r *Reconciler) Resume(ctx context.Context) {
 	r.tables.UpdateStartedViews()
 	var w *tables.Writer

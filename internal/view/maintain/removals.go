@@ -131,7 +131,7 @@ func (r *runner) newestRemoval(ctx context.Context) (uint64, error) {
 	return max(newest, r.mark.Removal), err
 }
 
-// requiredRemoval returns cursor.Required for the batch that has just been read. If a pending removal has hidden events of
+// requiredRemoval returns Cursor.Required for the batch that has just been read. If a pending removal has hidden events of
 // that batch, the table lacks them but still has the earlier ones, which is a state that the log never had.
 func (r *runner) requiredRemoval(ctx context.Context, m member, newest uint64) uint64 {
 	if m.Removal >= newest {

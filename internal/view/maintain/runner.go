@@ -342,7 +342,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*tables.Upda
 	return u, err
 }
 
-// mapRecords returns the changes of events. It fails with errBatchTooLarge once their rows exceed budget.
+// mapRecords returns the changes of events. It fails with ErrBatchTooLarge once their rows exceed budget.
 func (r *runner) mapRecords(ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int) ([]rowmap.Change, error) {
 	if m.Plan.WithState {
 		return r.mapStates(ctx, m, to, records, budget)
@@ -364,7 +364,7 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *rowmap.Mapper, re
 	return changes, nil
 }
 
-// loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
+// loadRows reads the rows that the changes of events depend on. It fails with ErrBatchTooLarge once they exceed budget.
 func (r *runner) loadRows(t *tables.Table, to *rowmap.Mapper, records []*rowmap.Record, budget int) error {
 	keys := to.NeededRows(records)
 	if len(keys) == 0 {

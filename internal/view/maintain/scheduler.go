@@ -16,7 +16,7 @@ type scheduler struct {
 	tables    *tables.Set
 	waiters   *tables.Waiters
 	writer    *tables.Writer
-	reconcile chan struct{} // see reconciler.wake
+	reconcile chan struct{} // see Reconciler.wake
 
 	// The set's lock guards these fields.
 	shared map[uint32]*runner // by shard
@@ -99,7 +99,7 @@ func (s *scheduler) join(m member, shard uint32) {
 	})
 }
 
-// admit returns the members that may advance now, and the offset at which they must stop; see waiters.ceiling.
+// admit returns the members that may advance now, and the offset at which they must stop; see Waiters.Ceiling.
 func (s *scheduler) admit(members []member, shard uint32) (admitted []member, ceiling uint64) {
 	admitted = make([]member, 0, len(members))
 	ceiling = math.MaxUint64

@@ -51,7 +51,7 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 	return r.commit(updates...)
 }
 
-// watchExpiry updates what table.hasExpiredRows depends on, before the runner applies the removals up to its mark.
+// watchExpiry updates what the warning about expired rows depends on, before the runner applies the removals up to its mark.
 func (r *runner) watchExpiry(ctx context.Context, m member, end position.Position) error {
 	l := m.lane
 	if l.expiryChecked >= r.mark.Removal {

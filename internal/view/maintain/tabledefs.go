@@ -121,7 +121,7 @@ func (r *runner) loadSourceTypes(ctx context.Context, m member) error {
 	return r.saveCursor(m.Table, func(*tables.Cursor) {})
 }
 
-// inferInitialSnapshot returns cursor.Initial after a table's next records. Release 0.5 depends on it after a rollback, so
+// inferInitialSnapshot returns Cursor.Initial after a table's next records. Release 0.5 depends on it after a rollback, so
 // it is maintained even if the source has recorded the snapshot.
 func (r *runner) inferInitialSnapshot(ctx context.Context, m member, records []*rowmap.Record) (fallback.InitialSnapshot, error) {
 	known := m.Initial

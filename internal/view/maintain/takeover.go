@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
-// followTakeover calls watchTakeover for the newest layout. It loads and saves cursor.CleanTakeover.
+// followTakeover calls watchTakeover for the newest layout. It loads and saves Cursor.CleanTakeover.
 func (r *runner) followTakeover(ctx context.Context, m member) error {
 	if m.Capture.CleanTakeover.Load() == nil {
 		m.Capture.CleanTakeover.Store(new(m.CleanTakeover))
@@ -22,7 +22,7 @@ func (r *runner) followTakeover(ctx context.Context, m member) error {
 	return r.saveCursor(m.Table, func(c *tables.Cursor) { c.CleanTakeover = clean })
 }
 
-// watchTakeover updates table.hasForeignRows for a layout, which may be nil.
+// watchTakeover updates Capture.HasForeignRows for a layout, which may be nil.
 func (r *runner) watchTakeover(ctx context.Context, m member, l *rowmap.Layout) error {
 	if l == nil || len(l.Takeovers) == 0 || m.Capture.Coverage == nil {
 		return nil

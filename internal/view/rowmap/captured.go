@@ -48,7 +48,7 @@ func NeedsCapturedRow(r *Record) bool {
 
 // capturedRow is a completed row event.
 type capturedRow struct {
-	// values is parallel to plan.source. An unknown value has the kind None.
+	// values is parallel to Plan.Source. An unknown value has the kind None.
 	values []filter.Result
 	// unknown lists the names of the columns with unknown values.
 	unknown []string

@@ -73,7 +73,7 @@ func (p *Plan) DateScan() (names []string, observe func(*sqlite.Stmt) error) {
 // EndDateScan records that a DateScan has observed all rows.
 func (p *Plan) EndDateScan() { p.hasUnscannedDates.Store(false) }
 
-// dateColumns returns the indexes of the columns in plan.source that may have dates.
+// dateColumns returns the indexes of the columns in Plan.Source that may have dates.
 func (p *Plan) dateColumns() (columns []int) {
 	for i := range p.Source {
 		if p.Source[i].mayHaveDates() {

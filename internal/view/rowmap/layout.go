@@ -13,7 +13,7 @@ import (
 )
 
 // The columns of a captured view come from the table's definitions in the log. A runner reads the new definitions before it
-// advances a table, and definitionOf uses what the view's tables have read. A schema change therefore makes the table
+// advances a table, and Set.DefinitionOf uses what the view's tables have read. A schema change therefore makes the table
 // outdated no later than it applies the events after it, and becomes an ordinary rebuild. The first table of a view is a
 // placeholder, which only reads the definitions and never serves.
 
@@ -218,6 +218,7 @@ func takeoversOf(versions []TableVersion) (all []Takeover) {
 	return all
 }
 
+// SourceType returns the type that a column has in its database, or nil if LacksSourceTypes is true.
 func (l *Layout) SourceType(column int, c coverage.Collation) *typing.SourceType {
 	if l.LacksSourceTypes() {
 		return nil

@@ -37,11 +37,11 @@ type Change struct {
 	Offset    uint64
 	Recorded  int64
 	Tombstone bool
-	// Clear deletes the stream's rows first. purge also deletes their history, and is not the effect of an event.
+	// Clear deletes the stream's rows first. Purge also deletes their history, and is not the effect of an event.
 	Clear, Purge bool
-	// Rows holds the rows to write. Each has one value for each of plan.columns.
+	// Rows holds the rows to write. Each has one value for each of Plan.Columns.
 	Rows [][]any
-	// Missing has a 1 for each of plan.values that leaves its column unchanged, or is empty if none does.
+	// Missing has a 1 for each of Plan.OwnColumns that leaves its column unchanged, or is empty if none does.
 	Missing string
 }
 
@@ -69,6 +69,7 @@ type Mapper struct {
 	rulesByType map[string][]*rule
 }
 
+// NewMapper returns a mapper for one batch.
 func NewMapper(p *Plan) *Mapper {
 	m := &Mapper{Plan: p, Observations: Observations{Fields: make([]presence, len(p.expressions))}, toJSON: p.schemas.DataAsJSON}
 	if p.Folds() {

@@ -18,7 +18,7 @@ const (
 
 // Observations holds what mapping events has revealed about the data.
 type Observations struct {
-	// Fields is parallel to plan.expressions.
+	// Fields is parallel to the plan's expressions.
 	Fields []presence `json:"fields"`
 	// Unmatched counts the events that were skipped because where failed.
 	Unmatched uint64 `json:"unmatched"`
@@ -27,6 +27,7 @@ type Observations struct {
 	StateOrigins
 }
 
+// Add includes the observations of another batch.
 func (o *Observations) Add(more *Observations) {
 	for i, p := range more.Fields {
 		if i == len(o.Fields) {
@@ -67,6 +68,7 @@ type StateOrigins struct {
 // SnapshotsDiffer reports whether snapshots would yield other rows than the events.
 func (o *StateOrigins) SnapshotsDiffer() bool { return o.StaleSnapshots || o.ConvertedSnapshots }
 
+// AddVersion records that a state of a version has been used.
 func (o *StateOrigins) AddVersion(version uint32) {
 	if slices.Contains(o.Versions, version) {
 		return
@@ -76,6 +78,7 @@ func (o *StateOrigins) AddVersion(version uint32) {
 	o.OldestState = &oldest
 }
 
+// Merge includes the origins of further states.
 func (o *StateOrigins) Merge(more *StateOrigins) {
 	for _, version := range more.Versions {
 		o.AddVersion(version)

@@ -54,11 +54,11 @@ type Plan struct {
 type expression struct {
 	*filter.Value
 	name  string // the column or field, which is its key in _error
-	index int    // in plan.expressions
+	index int    // in the plan's expressions
 	rowReferences
 	// mayStoreInt64 is set for a column without a type that may copy a value of a state.
 	mayStoreInt64     bool
-	hasInt64, hasText atomic.Bool // see Table.HasInt64
+	hasInt64, hasText atomic.Bool // see Plan.HasInt64
 }
 
 // languages holds the languages by whether they have state, and by whether they have item.

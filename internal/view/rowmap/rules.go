@@ -23,7 +23,7 @@ type rule struct {
 // setter computes one column.
 type setter struct {
 	*expression
-	column   int // in plan.columns
+	column   int // in Plan.Columns
 	readsRow bool
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Demand is what a query needs of its tables. Its methods require the read lock.
 type Demand struct {
-	// Tables lists the tables that the query reads, and marks has what they must reach, by shard.
+	// Tables lists the tables that the query reads, and Marks has what they must reach, by shard.
 	Tables []*Table
 	Marks  map[uint32]feed.Mark
 }

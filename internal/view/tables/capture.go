@@ -55,6 +55,7 @@ type Caveat struct {
 }
 
 // SourceCaveat returns the caveat of the table at an offset. isEnd is set if that is known to be the end of the log.
+// It needs no lock.
 func (t *Table) SourceCaveat(offset uint64, isEnd bool) Caveat {
 	l := t.Capture.NewestLayout.Load()
 	if l == nil || t.Capture.Coverage == nil {

@@ -21,7 +21,7 @@ type Definition struct {
 	Schemas uint64 `json:"schemas"`
 	// Layout describes the table of a captured view. Spec then includes its columns, without values.
 	Layout *rowmap.Layout `json:"layout,omitempty"`
-	// StateVersion is the version that the table is built for; see table.version.
+	// StateVersion is the version that the table is built for; see Table.Version.
 	StateVersion uint32 `json:"state_version"`
 	// FoldID is Deployment.FoldID from when the table was created.
 	FoldID uint64 `json:"fold_id,omitempty"`

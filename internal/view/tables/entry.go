@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// Entry describes the table of a view.
+// Entry describes a table that statements can name: that of a view, or its history. Its methods need no lock.
 type Entry struct {
 	// Name is the plain name, which statements and permissions use. Stored is the name in the file.
 	Name, Stored string
@@ -23,6 +23,7 @@ type Entry struct {
 	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
 	History, HistoryOf *Entry
 
+	// Table has the rows. It is for package view, which holds the lock that its methods require.
 	Table  *Table
 	layout *rowmap.Layout // nil unless the view is captured
 }

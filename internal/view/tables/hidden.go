@@ -25,7 +25,7 @@ func newHiddenTable(id int64, of *Definition) *hiddenTable {
 	return &hiddenTable{id: id, def: Definition{Spec: resource.View{Topic: of.Spec.Topic}, Topic: of.Topic}}
 }
 
-// internal is like table.internal.
+// internal is like Table.InternalName.
 func (h *hiddenTable) internal(suffix string) string { return indexes.InternalName(h.id, suffix) }
 
 // register adds the table to @tables. Its cursors are beyond the end of every log. An earlier release therefore never

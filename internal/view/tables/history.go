@@ -10,7 +10,7 @@ import (
 )
 
 // A view with history has a second table, with one row for each version of each of its rows. A version is valid from the
-// offset of the event that wrote it, up to but excluding that of the stream's next change. See "History" in DESIGN.md.
+// offset of the event that wrote it, up to but excluding that of the stream's next change. See "History" in ../DESIGN.md.
 
 // OpenEnd is the column _to of a current version.
 const OpenEnd = math.MaxInt64
@@ -21,7 +21,7 @@ var versionColumns = []rowmap.Column{
 	{Name: "_shard", Type: "integer"}, {Name: "_from", Type: "integer"}, {Name: "_to", Type: "integer"},
 }
 
-// historyColumns returns the columns of the table's history, or nil if it has none.
+// HistoryColumns returns the columns of the table's history, or nil if it has none.
 func (t *Table) historyColumns() []rowmap.Column {
 	if !t.KeepsHistory {
 		return nil

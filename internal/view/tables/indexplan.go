@@ -63,7 +63,7 @@ func (t *Table) HasOutdatedSearch() bool { return slices.ContainsFunc(t.outdated
 // indexPlan is what one migration does to the indexes of a table.
 type indexPlan struct {
 	removed, added []indexes.Index
-	// builds is the new value of table.builds.
+	// builds is the new value of Table.builds.
 	builds []*indexes.Build
 }
 
@@ -131,7 +131,7 @@ func (w *Writer) planIndex(t *Table, x indexes.Index) (b *indexes.Build, canAdd 
 }
 
 // searchTables returns the quoted names of the table's full-text index and of one that is being built. The caller holds
-// file.mu.
+// the file lock.
 func (t *Table) searchTables() (names []string) {
 	if t.dropped {
 		return nil

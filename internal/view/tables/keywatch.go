@@ -10,7 +10,7 @@ import (
 // grow with the number of such queries. All of them are woken by whatever may affect any key: a write that does not
 // list its keys, a new catalog, other warnings, or a probe. Each then checks whether it must run again.
 
-// KeyWatch counts the commits that write a key while live queries read it. tableSet.mu guards its fields.
+// KeyWatch counts the commits that write a key while live queries read it. The set's lock guards its fields.
 type KeyWatch struct {
 	key     string
 	queries int
@@ -18,7 +18,7 @@ type KeyWatch struct {
 	written chan struct{}     // closed and replaced when writes changes, or queries becomes 0
 }
 
-// keyWatches has the watches of all keys. tableSet.mu guards its fields.
+// keyWatches has the watches of all keys. The set's lock guards its fields.
 type keyWatches struct {
 	byKey map[string]*KeyWatch
 	// general is closed and replaced after a change that may affect any key.
@@ -30,9 +30,9 @@ type keyWatches struct {
 
 // watchedTable is what the watches need to know about a table.
 type watchedTable struct {
-	// keyed counts those of table.changes that have affected only the keys that they list.
+	// keyed counts those of Table.changes that have affected only the keys that they list.
 	keyed uint64
-	// valueKinds is the last result of table.valueKinds.
+	// valueKinds is the last result of Table.valueKinds.
 	valueKinds [4]int
 	// The remaining fields are what notifyKeyWatches has last seen.
 	changes, unkeyed uint64

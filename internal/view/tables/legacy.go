@@ -36,7 +36,7 @@ func (t *Table) needsRebuild() (needed, superseded bool) {
 }
 
 // hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
-// as patches, and did not update a view with the name that upserts use. The caller holds tableSet.mu.
+// as patches, and did not update a view with the name that upserts use. The caller holds the read lock.
 func (t *Table) hasLegacyRows() bool {
 	return !t.progress.Corrected && (t.Plan.OfCapturedTable || t.Def.Name == "excluded")
 }

@@ -12,7 +12,7 @@ import (
 type Wipe struct {
 	// NeedsTruncation is set if the write-ahead log may have deleted data, so that the wipe must truncate it.
 	NeedsTruncation bool
-	// Drops is the number of entries of Erased that describe dropped tables and indexes.
+	// Drops is the number of entries in Set.Erased for dropped tables and indexes, whose space can then be released.
 	Drops  int
 	purged map[*Lane]uint64
 	record []wipedLane
@@ -125,7 +125,7 @@ func (s *Set) Erased() (all []retention.ViewProgress) {
 }
 
 // clearedUpTo returns the last removal of a shard whose data has left the table's rows and its full-text index. The
-// caller holds tableSet.mu.
+// caller holds the read lock.
 func (t *Table) clearedUpTo(shard uint32) uint64 {
 	l := t.Lanes[shard]
 	if t.progress.isSearchCleared() || len(t.searchTables()) == 0 {
@@ -135,7 +135,7 @@ func (t *Table) clearedUpTo(shard uint32) uint64 {
 }
 
 // erased reports which removals the table's pages reflect. view is empty if the table has been dropped. The caller holds
-// tableSet.mu.
+// the read lock.
 func (t *Table) erased(view string) (all []retention.ViewProgress) {
 	for shard, l := range t.Lanes {
 		if !l.started {

@@ -145,6 +145,7 @@ func isSuperseded(view *resource.Resource, states Deployments) bool {
 	return len(attached) > 0 && !slices.Contains(attached, *spec.StateVersion)
 }
 
+// TopicOf returns the topic of a view.
 func TopicOf(view *resource.Resource) string {
 	return resource.ViewTopic(view.Kind, view.Version().Spec)
 }

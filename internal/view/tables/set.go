@@ -20,7 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 )
 
-// recheckInterval is how often await repeats its check without a change.
+// recheckInterval is how often Await repeats its check without a change.
 const recheckInterval = 500 * time.Millisecond
 
 // ErrClosed ends the queries of a node that is shutting down.
@@ -73,10 +73,10 @@ type Set struct {
 	writing       *health.Progress // a runner writes to the file, or waits to
 
 	// mu guards the fields below, and those of tables, lanes and the writer that name it. Comments call it the read lock
-	// or the write lock. Only inspect, update and publish acquire it.
+	// or the write lock. Only Inspect, Update and Publish acquire it.
 	mu        sync.RWMutex
-	changed   chan struct{} // closed and replaced by publish
-	published uint64        // counts the calls of publish
+	changed   chan struct{} // closed and replaced by Publish
+	published uint64        // counts the calls of Publish
 	watches   keyWatches
 
 	// Only the reconciler changes these fields, so it reads them without the lock.
@@ -121,7 +121,7 @@ func (s *Set) StalledWrite() (since time.Time, cause string, stalled bool) {
 	return s.writing.Stalled()
 }
 
-// Inspect calls read under the read lock, and returns a channel that is closed by the next publish.
+// Inspect calls read under the read lock, and returns a channel that is closed by the next Publish.
 func (s *Set) Inspect(read func()) <-chan struct{} {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -136,7 +136,7 @@ func (s *Set) Update(change func()) {
 	change()
 }
 
-// Publish calls change under the write lock, and wakes the callers of await.
+// Publish calls change under the write lock, and wakes the callers of Await.
 func (s *Set) Publish(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -51,7 +51,7 @@ func (t *Table) loadCounts() {
 	}
 }
 
-// statistics is the state of a table's counts. file.mu guards all fields but published.
+// statistics is the state of a table's counts. The file lock guards all fields but published.
 type statistics struct {
 	counted     tableCounts // zero if the table has not been counted since it was created or altered
 	saved       tableCounts

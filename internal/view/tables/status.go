@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Cause returns why the table cannot advance, or nil. Like the following methods, it requires the read lock.
+// Cause returns why the table cannot advance, or nil.
 func (t *Table) Cause() error {
 	for _, shard := range t.Def.Topic.Shards {
 		if err := t.Lanes[shard].cause; err != nil {

@@ -17,22 +17,21 @@ import (
 //
 // Other packages only read its fields. Unless a method states otherwise, its caller holds the read lock.
 type Table struct {
-	// plan, lanes, shards and history never change. lanes has one entry for each shard of the topic.
+	// The first four fields never change. Lanes has one entry for each shard of the topic.
 	Plan  *rowmap.Plan
 	Lanes map[uint32]*Lane
-	// Shards lists the keys of lanes in order.
+	// Shards lists the keys of Lanes in order.
 	Shards []uint32
 	// KeepsHistory is set if the table keeps the versions of its rows.
 	KeepsHistory bool
 	// Capture needs no lock. It is zero unless the view is captured.
 	Capture Capture
 
-	// Def and names, and the next three fields, change under both the file lock and the write lock. Either lock suffices
-	// to read them.
+	// The next five fields change under both the file lock and the write lock. Either lock suffices to read them.
 	Def     Definition
 	Names   indexes.Names
 	dropped bool
-	// builds lists the indexes that are being built. outdated lists those of def that an earlier release has not created
+	// builds lists the indexes that are being built. outdated lists those of Def that an earlier release has not created
 	// in their current form.
 	builds   []*indexes.Build
 	outdated []indexes.Index
@@ -106,7 +105,7 @@ func (t *Table) IsForeign() bool { return t.foreign }
 // MayHaveErrors reports whether a row or a version may have an error. Those of past versions are not counted.
 func (t *Table) MayHaveErrors() bool { return t.progress.Errors > 0 || t.KeepsHistory }
 
-// IsBuilt reports whether the table has reached the end of every shard. The caller holds tableSet.mu.
+// IsBuilt reports whether the table has reached the end of every shard. The caller holds the read lock.
 func (t *Table) IsBuilt() bool {
 	if t.Def.IsPlaceholder() {
 		return false
@@ -115,7 +114,7 @@ func (t *Table) IsBuilt() bool {
 }
 
 // Computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
-// tableSet.mu.
+// the read lock.
 func (t *Table) Computes(want *Definition) bool {
 	_, superseded := t.needsRebuild()
 	if superseded || !t.Def.Layout.Equal(want.Layout) {

@@ -108,7 +108,7 @@ func (t *Table) MeasuredSize() (rows, bytes uint64, isKnown bool) {
 type usage struct {
 	errors    uint64
 	errorKeys []string
-	changes   uint64    // table.changes at the time
+	changes   uint64    // Table.changes at the time
 	expires   time.Time // it is reused until then, even if the table changes
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // This file decides which state version each table uses, and which tables a view needs while handlers come and go. See
-// "State versions" in DESIGN.md. Every function that reads a table requires tableSet.mu.
+// "State versions" in ../DESIGN.md. Every function that reads a table requires the read lock.
 
 // Version returns the table's own state version.
 func (t *Table) Version() uint32 {
@@ -50,10 +50,10 @@ func PreferredVersion(t *Table, attached []uint32) *uint32 {
 
 // Selection holds the roles of a view's existing tables. A table is nil if none fits the role.
 type Selection struct {
-	// Serving answers queries. current computes the wanted rows, and may be the same table. successor computes them from
+	// Serving answers queries. Current computes the wanted rows, and may be the same table. Successor computes them from
 	// another attached version.
 	Serving, Current, Successor *Table
-	// Version and successorVersion are the state versions of the last two roles, or nil if there is no requirement.
+	// Version and SuccessorVersion are the state versions of the last two roles, or nil if there is no requirement.
 	Version, SuccessorVersion *uint32
 }
 
@@ -145,6 +145,7 @@ func (t *Table) AwaitsFoldCheck() bool {
 	return t.o.States.Refolds() && t.Def.Deployment(t.o.States).IsCheckingFold
 }
 
+// FoldCheckReason describes a table for which AwaitsFoldCheck is true.
 const FoldCheckReason = "a new handler is computing a sample of states"
 
 // StateWarnings describes why the rows of a serving table may not match the states of the application.

@@ -14,13 +14,13 @@ import (
 
 const createWipeRecord = `create table if not exists "@wiped" (id integer primary key, lanes)`
 
-// wipedLane is the value of lane.wiped for one table and shard.
+// wipedLane is the value of Lane.wiped for one table and shard.
 type wipedLane struct {
 	Topic   string `json:"topic"`
 	Shard   uint32 `json:"shard"`
 	History uint64 `json:"history"`
 	UpTo    uint64 `json:"up_to"`
-	// Purged is cursor.Purged. It exceeds UpTo until an erasure in the topic has the full-text index cleared.
+	// Purged is Cursor.Purged. It exceeds UpTo until an erasure in the topic has the full-text index cleared.
 	Purged uint64 `json:"purged,omitempty"`
 }
 

@@ -16,7 +16,7 @@ import (
 var ErrBatchTooLarge = errors.New("the rows of a batch are too large")
 
 // WriteChanges applies the changes of one shard to the rows and their history, in order. It fails with
-// errBatchTooLarge if mustYield, which may be nil, returns true between two changes.
+// ErrBatchTooLarge if mustYield, which may be nil, returns true between two changes.
 func (t *Table) WriteChanges(db *dbfile.Conn, shard uint32, changes []rowmap.Change, mustYield func() bool) error {
 	versions := t.newVersionWriter(db, shard, changes)
 	deleteStream := "delete from " + t.Names.Rows + " where key = ?"

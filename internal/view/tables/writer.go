@@ -58,7 +58,7 @@ func (w *Writer) Read(t *Table, visit func(*dbfile.Conn) error) error {
 	})
 }
 
-// Query is like read, for one statement.
+// Query is like Read, for one statement.
 func (w *Writer) Query(t *Table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
 	return w.Read(t, func(db *dbfile.Conn) error { return db.Query(sql, row, args...) })
 }
@@ -70,19 +70,19 @@ type Update struct {
 	Write func(*dbfile.Conn) error
 	// Advance changes the cursor of the runner's shard.
 	Advance func(*Cursor)
-	// Only lists the changes if write affects no other streams than theirs.
+	// Only lists the changes if Write affects no other streams than theirs.
 	Only []rowmap.Change
 	// Mapped is the mapper of the written rows, if there are any.
 	Mapped *rowmap.Mapper
-	// Removes is set if write deletes removed data.
+	// Removes is set if Write deletes removed data.
 	Removes bool
 
-	errors int64    // the new value of progress.Errors, if write is set
+	errors int64    // the new value of progress.Errors, if Write is set
 	unfit  []string // likewise for progress.UnfitColumns
-	growth growth   // the effect of write
+	growth growth   // the effect of Write
 }
 
-// SaveProgress is the write of an update that changes no rows, but must outlast a restart.
+// SaveProgress is the Write of an update that changes no rows, but must outlast a restart.
 func SaveProgress(*dbfile.Conn) error { return nil }
 
 func (u *Update) applyTo(p *progress, shard uint32) {
