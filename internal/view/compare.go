@@ -85,7 +85,9 @@ func (m *comparer) compare(strict bool) *comparison {
 // differenceOf compares what determines the results of queries, which indexes and rebuilds do not.
 func differenceOf(have, want tables.Definition) difference {
 	want.Spec.Indexes = have.Spec.Indexes
-	if len(have.Spec.Search) == 0 { // a statement that needs the new full-text table waits for it in Resolve
+	// Adding `search: [text]` changes no result, so queries get no warning. A statement that needs the new full-text
+	// table waits for it in Resolve.
+	if len(have.Spec.Search) == 0 {
 		want.Spec.Search = have.Spec.Search
 	}
 	switch {

@@ -162,6 +162,8 @@ func (s *Store) isConvertingSearch(t *tables.Table) bool {
 
 // trailsItsSource reports whether a captured table is behind another of the query's tables that has the same source. Each
 // then shows a different state of the database. The caller holds the read lock.
+//
+// A stale join of orders at offset 100 with their lines at 120 could show lines whose order does not exist yet.
 func (n *Snapshot) trailsItsSource(t *tables.Table) bool {
 	own := t.Capture.NewestLayout.Load()
 	if own == nil || t.Capture.Coverage == nil {

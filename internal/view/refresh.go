@@ -60,6 +60,9 @@ func (r *refresher) signal() {
 
 // await waits for the result of request, and reports whether that timed out. It leaves half of the caller's
 // time, because queries do not need the meta group.
+//
+// During an election of the meta group, a query with a deadline of one second would otherwise spend all of it here, and
+// fail.
 func (r *refresher) await(ctx context.Context, done <-chan struct{}) (timedOut bool, err error) {
 	if done == nil {
 		return false, nil

@@ -154,7 +154,9 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 	o := n.store.o
 	targets := map[uint32]feed.Mark{}
 	for _, t := range n.demand.Tables {
-		if len(t.Lanes) == 0 { // the topic may just have been created through another node
+		// The first append through another node may just have created the topic. A query that follows it would
+		// otherwise return no rows, because this node still has the table of a missing topic.
+		if len(t.Lanes) == 0 {
 			if _, _, err := o.Router.Topic(ctx, []byte(t.Plan.Topic)); err != nil {
 				return nil, err
 			}

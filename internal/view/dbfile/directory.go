@@ -71,6 +71,7 @@ func (d *Dir) open(ctx context.Context, path string, create bool) (f *File, err 
 	if err == nil {
 		matches, err = db.Integer(`select count(*) from "@file" where identity in (?, ?)`, identity, identity+tokenizerSuffix)
 	}
+	// A crash before the first commit leaves a database without @file, for which the statement fails.
 	if errors.Is(err, sqlite.ErrStatement) || err == nil && matches != 1 {
 		err = errForeign
 	}
@@ -135,6 +136,7 @@ func (d *Dir) RemoveStrays(open *File) error {
 	}
 	for _, e := range entries {
 		path := filepath.Join(d.Path, e.Name())
+		// NAME.db-wal and NAME.db-shm belong to NAME.db, and have its newest commits.
 		isOpen := open != nil && (strings.HasPrefix(path, open.Path) || path == pages.SumsPath(open.Path))
 		if !e.IsDir() && !isOpen {
 			err = errors.Join(err, os.Remove(path))

@@ -49,7 +49,7 @@ type File struct {
 
 	info  fs.FileInfo
 	pages *pages.Layer
-	// raw outlives the connection, because closing it releases SQLite's locks.
+	// raw outlives the connection, because closing any descriptor of a file releases the process's locks on it.
 	raw rawFile
 	// start runs a goroutine with the context that cancel ends.
 	start   func(func(context.Context))
@@ -120,6 +120,7 @@ func (f *File) Check() error {
 	if damage := f.damage.Load(); damage != nil {
 		return *damage
 	}
+	// After `rm -r views`, the open connection could still write to the deleted file, but no query could open it.
 	if info, err := os.Stat(f.Path); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, f.info) {
 		return errors.New("the file was deleted or replaced")
 	}

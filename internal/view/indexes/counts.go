@@ -102,6 +102,8 @@ func countIndex(conn *sqlite.Conn, table string, x treeIndex) ([]int64, error) {
 
 // typicalMatches returns the geometric mean of the numbers of entries that share a value, or 0 if there is only one value.
 // A column such as a status is indexed for its rare values, for which the average would make the planner scan the table.
+//
+// With 999,900 orders that are done and 100 that are open, the average is 500,000, and the geometric mean 10,000.
 func typicalMatches(conn *sqlite.Conn, entries string, columns []string) (matches int64, err error) {
 	groups := "select count(*) as n from " + entries + " group by " + strings.Join(columns, ", ")
 	err = conn.Query("select round(exp(avg(ln(n)))) from ("+groups+") having count(*) > 1", func(row *sqlite.Stmt) error {

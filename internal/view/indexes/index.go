@@ -73,6 +73,8 @@ func (t Table) All(spec *resource.View) (all []Index) {
 		trees = append(trees, t.trees(spec.Indexes, true)...)
 	}
 	for _, x := range trees {
+		// An index is named after its columns. One on a captured column named "a, b" has the name of one on a and b,
+		// and creating both would fail.
 		all = append(all, Without([]Index{x}, all)...)
 	}
 	if len(spec.Search) > 0 {

@@ -12,6 +12,9 @@ import (
 // FTS5's secure-delete misses two copies of a term. An unfinished merge keeps the pages of the inputs that it has
 // exhausted. And the table NAME_search_idx separates pages by a prefix of each page's first term, which may be the whole
 // term and outlives it. The layout is described at the top of SQLite's fts5_index.c.
+//
+// If one page ends with secret122 and the next begins with secret123, their separator is secret123. It would remain in
+// the file after the erasure of that term.
 
 // pagesPerCommit limits how long ClearSearch delays a query that waits for the writer.
 const pagesPerCommit = 64
@@ -49,6 +52,7 @@ func mergeSearch(db *dbfile.Conn, search string) (worked bool, err error) {
 		return false, err
 	}
 	after, err := db.Integer("select total_changes()")
+	// The command itself counts as one change, even if there is nothing to merge.
 	return after > before+1, err
 }
 
@@ -81,7 +85,8 @@ func replaceSeparators(db *dbfile.Conn, search string, after *separator) (more b
 			err = db.Exec("delete from "+shadow("_idx")+" where segid = ? and term = ?", s.segment, s.term)
 			continue
 		}
-		// The shortest prefix that exceeds the old separator also exceeds the terms of earlier pages.
+		// The shortest prefix that exceeds the old separator also exceeds the terms of earlier pages. If that was
+		// secret123, and the page now begins with secret200, it becomes secret2.
 		n := 1
 		for n < len(s.first) && bytes.HasPrefix(s.term, s.first[:n]) {
 			n++

@@ -56,6 +56,7 @@ func (x searchIndex) declare(search string) string {
 func (x searchIndex) triggers(n Names) string {
 	var differs []string
 	for _, c := range x.columns {
+		// The decimals 1.0 and 1.00 are equal in their own collation, but have different terms.
 		differs = append(differs, fmt.Sprintf("old.%[1]s is not new.%[1]s collate binary", sqlite.Quote(c)))
 	}
 	trigger := func(operation, when, row string) string {
@@ -121,6 +122,7 @@ func (w searchWriter) add(rowids []int64) (n int, err error) {
 		total += bytes
 	}
 	indexed := sqlite.Quote(sqlite.Unquote(w.search) + "_docsize")
+	// A row that was updated since the start is already indexed, and FTS5 refuses a second row with its rowid.
 	isMissing := " where rowid between ? and ? and rowid not in (select id from " + indexed + ")"
 	return n, w.db.Exec(copyToSearch(w.rows, w.search, w.columns)+isMissing, rowids[0], rowids[n-1])
 }
@@ -136,6 +138,7 @@ func (w searchWriter) update() error {
 // CreateSearch returns the statement that creates an empty full-text table with a quoted name.
 func CreateSearch(search string, columns []string) string {
 	declared := sqlite.QuoteList(columns)
+	// Results are joined to the view by key. With `search: [key]`, declaring it again would be a duplicate column.
 	if !slices.Contains(columns, "key") {
 		declared += ", key unindexed"
 	}

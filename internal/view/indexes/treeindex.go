@@ -37,6 +37,7 @@ func (t Table) trees(configured [][]string, ofHistory bool) []treeIndex {
 	all := []treeIndex{
 		{name: name("key"), terms: sqlite.QuoteEach(key), unique: !ofHistory, versioned: ofHistory},
 		{name: name("errors"), terms: []string{"key"}, condition: "_error is not null", versioned: ofHistory},
+		// A key is text, so the key index cannot serve a join with an integer, as in `customers.key = customer_id`.
 		{name: name("numeric key"), terms: []string{sqlite.NumericKey}, condition: sqlite.IsNumericKey},
 	}
 	for _, entries := range configured {
@@ -138,6 +139,7 @@ type treeWriter struct {
 func (w *treeWriter) insert(rowids string, args ...any) error {
 	key := w.sortKey()
 	terms := strings.Join(key[:len(key)-1], ", ")
+	// A row that was updated between the sort and this batch already has its entry.
 	const sql = `insert or ignore into %s select %s, "@id"
 		from (%s) cross join %s as "@row" not indexed on "@row".rowid = "@id"%s`
 	return w.db.Exec(fmt.Sprintf(sql, w.entries, terms, rowids, w.rows, w.where()), args...)
@@ -149,7 +151,8 @@ func (w *treeWriter) add(rowids []int64) (int, error) {
 }
 
 func (w *treeWriter) update() error {
-	// Each entry takes a statement, because IN would not match one with a NULL.
+	// Each entry takes a statement, because `(NULL, 7) in (select NULL, 7)` is not true. The entry of a row with a NULL
+	// would outlive the row.
 	remove := "delete from " + w.entries + " where " + strings.Join(w.columns, " is ? and ") + " is ?"
 	entry := make([]any, len(w.columns))
 	err := w.db.Raw().Query("select * from "+w.changed, func(row *sqlite.Stmt) error {

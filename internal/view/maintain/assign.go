@@ -23,6 +23,8 @@ func (r *Reconciler) assignRoles(want tables.Definition) (all []tables.Assignmen
 	if err != nil {
 		return nil, err
 	}
+	// A new table serves once it is built, or at once if no complete one exists. If a definition is corrected at 40% of
+	// its first build, finishing the old table would only delay the new one.
 	current.Def.Serving = serving == nil || serving == current.Table || !serving.IsBuilt() || current.Table.IsBuilt()
 	current.Def.Serving = current.Def.Serving && !want.IsPlaceholder()
 	if !current.Def.Serving && serving != nil {
@@ -50,7 +52,9 @@ func (r *Reconciler) assignTable(t *tables.Table, want tables.Definition, versio
 	if t != nil {
 		next = t.Def
 	} else if serving != nil && serving.Plan.Topic == want.Spec.Topic {
-		next.StateVersion = serving.Def.StateVersion // that of the last handlers, if none is attached
+		// This is the version of the last handlers, if none is attached. A view that is edited while those of version 2
+		// restart must not be built from snapshots of version 1; see stateSourceOf.
+		next.StateVersion = serving.Def.StateVersion
 	}
 	next.Name = want.Name
 	next.Layout = want.Layout // it produces the same rows

@@ -109,6 +109,9 @@ func (r *runner) readBatch(ctx context.Context, spec event.ReadSpec, removal uin
 
 // endAtCommit moves the end of a batch to the end of its last commit. A read of some topics can stop among a commit's events
 // of other topics, and a statement that reads those up to the table's offset would see half of the commit.
+//
+// Suppose that one commit has an order at offset 7 and its payment at 8. With a view of orders at 7, a join with the
+// table events would find the order without its payment.
 func (r *runner) endAtCommit(ctx context.Context, b *batch, removal uint64) error {
 	if b.last {
 		return nil
@@ -139,6 +142,9 @@ func (r *runner) endAtCommit(ctx context.Context, b *batch, removal uint64) erro
 
 // readerSince starts reads on a replica that has applied the given removal. Otherwise, a removed event could enter a table
 // after its removal was processed.
+//
+// Suppose that the leader reports the erasure of offset 105 to a table at 100, which has nothing to delete. If the
+// table then read 105 from a lagging replica, the erased row would stay forever.
 func (r *runner) readerSince(removal uint64) logscan.ReadFunc {
 	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 		applied, _ := r.log.LastRemoval()

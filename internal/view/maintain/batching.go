@@ -123,6 +123,9 @@ func (b *batcher) runBatch(begin func(*dbfile.Conn) (batchStep, error)) (more bo
 }
 
 // awaitReaders waits while readers pin too much of the write-ahead log, unless an erasure is waiting.
+//
+// During a long report, the batches of an index could otherwise grow the log to maxLogBytes, and the wiper would end
+// the report. An erasure cannot wait, because no wipe completes until a dropped table is empty.
 func (b *batcher) awaitReaders(ctx context.Context) error {
 	for b.file.PinnedLogBytes() >= b.o.Batching.PinnedBytes {
 		if b.pinnedSince.IsZero() {

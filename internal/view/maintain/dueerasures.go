@@ -87,6 +87,8 @@ func (d *dueErasures) waitFor(ctx context.Context, p retention.ViewProgress) boo
 		})
 	}
 	s := d.update(ctx, p.Shard)
+	// After a recovery, a dropped table may report removal 90 of the old history while a receipt waits for 80 of the
+	// new one. The numbers alone would say that nothing waits.
 	isForeign := p.History != 0 && s.History != 0 && p.History != s.History
 	return s.isUnreadable() || isForeign || s.Removals[p.Topic] > p.UpTo
 }

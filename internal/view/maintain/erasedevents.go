@@ -17,6 +17,9 @@ import (
 // The erasure of a single event leaves the snapshots that were derived from it. A history of states would make them
 // searchable, so it has no values for the states between such an event and the request to erase it. The state that was
 // current at the request is exempt, because the erasure does not change an entity's state.
+//
+// Suppose that revision 2 sets a note, and is erased while revision 4 is the newest. The state at revision 3 would show
+// the note in the history, so it is withheld. That at revision 4 is not.
 
 // errErasedEvent is the error of such a version.
 var errErasedEvent = errors.New("this state may contain data of an event that was erased later")
@@ -58,7 +61,9 @@ func (r *runner) withheldStates(ctx context.Context, m member, records []*rowmap
 			if err != nil {
 				return nil, err
 			}
-			for _, other := range erased.byKey[key] { // the event that was the newest may have been erased since
+			// The event that was the newest may have been erased since. Without revision 4 above, the span would end at
+			// 3, and that state would be rebuilt from a snapshot with the note.
+			for _, other := range erased.byKey[key] {
 				if !other.Since.After(erasure.Requested) {
 					current = max(current, other.Offset)
 				}

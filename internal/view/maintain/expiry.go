@@ -15,6 +15,12 @@ import (
 // Expiry and compaction remove the oldest events of streams, which later ones have usually superseded. A removed event
 // that precedes all retained ones hides no older value, so it matters only if the rows still have something from it.
 // They do not if retained events account for the rows' existence, their errors and every value that is not NULL.
+//
+//	offset 3  {name: "Ann", city: "Oslo"}
+//	offset 7  {name: "Anna"}
+//
+// The expiry of offset 3 makes city NULL, so the row is recomputed. If offset 7 also had a city, the row would stay as
+// it is, and only that event would be read.
 
 // maxCheckedStreams limits the results that an expiryCheck keeps.
 const maxCheckedStreams = 16 << 10
@@ -94,7 +100,9 @@ func (x *expiryCheck) accountsForRows(ctx context.Context, stream event.ReadSpec
 	if err != nil {
 		return false, err
 	}
-	if !exists && !x.m.Plan.Captured { // a captured row may have failed where because of an earlier value
+	// A captured row may have failed where because of an earlier value. If its newest event omits notes as unchanged,
+	// that value becomes unknown with the expiry, and a new build has the row with an error.
+	if !exists && !x.m.Plan.Captured {
 		return true, nil
 	}
 	to := rowmap.NewMapper(x.m.Plan)

@@ -71,6 +71,8 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 
 // failedKeysQuery returns the query for the next keys that have errors, and for whether a given one is among them.
 // Skipping the others would occupy the writer for as long as there are any. The caller holds the file lock.
+//
+// A million rows whose value does not fit its type would all be read to find the one that failed to fold.
 func failedKeysQuery(t *tables.Table) string {
 	failed := t.Names.Rows + " indexed by " + t.InternalName(" errors")
 	if t.KeepsHistory {

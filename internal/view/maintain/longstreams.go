@@ -12,6 +12,9 @@ import (
 // One stream can have any number of rows or versions. Before a transaction that would delete or end too many, the runner
 // does most of that in smaller ones. The stream is dirty meanwhile, so queries of the view wait, and a restart recomputes
 // it.
+//
+// With per_event, the tombstone of a stream with a million events would otherwise hold the writer for a million
+// deletions, while the queries of all other views wait.
 
 // stepsPerDeletion limits the rows that such a transaction changes. They are scattered over the table's indexes.
 const stepsPerDeletion = 2

@@ -50,7 +50,8 @@ func (r *Reconciler) Request() uint64 {
 
 // Run reconciles until ctx is done, and then closes the file. Without views, it only waits for a resource to change.
 func (r *Reconciler) Run(ctx context.Context) {
-	// Until the first refresh, the local metadata may be older than the file, and must not cause tables to be dropped.
+	// Until the first refresh, the local metadata may be older than the file. A node that has yet to replay the
+	// creation of a view would drop its table, and then build it again.
 	refreshed := r.writer == nil
 	var deployed <-chan struct{}
 	for ctx.Err() == nil {

@@ -114,6 +114,8 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) (er
 
 // hasDueRemovals reports whether a table must apply removals next. New ones wait for one batch of events and for the
 // queries that began before them, which a series of erasures would otherwise delay until it ends.
+//
+// During 100 erasures in a row, the table would otherwise never advance, and lookups of unrelated rows would time out.
 func (r *runner) hasDueRemovals(m member, end feed.Mark) bool {
 	if m.Removal >= end.Removal {
 		return false
@@ -133,6 +135,9 @@ func (r *runner) newestRemoval(ctx context.Context) (uint64, error) {
 
 // requiredRemoval returns Cursor.Required for the batch that has just been read. If a pending removal has hidden events of
 // that batch, the table lacks them but still has the earlier ones, which is a state that the log never had.
+//
+// Suppose that the table has read revision 1, and one removal erases revisions 1 and 2. If it reads revision 3 before
+// it applies the removal, it has 1 and 3. The log only ever went from 1, 2, 3 to 3.
 func (r *runner) requiredRemoval(ctx context.Context, m member, newest uint64) uint64 {
 	if m.Removal >= newest {
 		return 0
@@ -237,7 +242,9 @@ func invalidate(db *dbfile.Conn, t *tables.Table, shard uint32, rest map[uint64]
 	}
 	deleteRow := "delete from " + t.Names.Rows + ` where key = ? and "offset" = ?`
 	for _, c := range removed {
-		if t.Plan.PerEvent && !c.Tombstone && !t.KeepsHistory { // a history has no index for single events
+		// The erasure of a tombstone restores the rows of the events before it, so the stream is recomputed. A history
+		// has no index for single events, so deleting each of their versions would read the whole stream.
+		if t.Plan.PerEvent && !c.Tombstone && !t.KeepsHistory {
 			err = db.Exec(deleteRow, c.Key, c.Offset)
 		} else {
 			err = markDirty(db, t, shard, c.Key)
@@ -325,7 +332,8 @@ func purgesOf(keys []string) (changes []rowmap.Change) {
 func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) error {
 	changes := purgesOf(keys)
 	onlyNewest := m.Plan.WithState && !m.KeepsHistory
-	// A state replaces its own rows, so the compaction that frees a full disk need not wait for space.
+	// A state replaces its own rows, so it need not wait for space. Otherwise, the compaction that frees a full disk
+	// would fail here, and recompute would delete the rows of all compacted entities.
 	needsSpace := !onlyNewest || !m.Built
 	var b batch
 	flush := func(done []string) error {
@@ -353,7 +361,8 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 			return err
 		}
 		changes, b, mapped.Unmatched = nil, batch{}, 0 // the events were counted when they were first read
-		// Retried streams are not dirty yet, and queries must not see a part of their events.
+		// Retried streams are not dirty yet. A history of 5,000 events takes several transactions, and a query between
+		// them would see only its first versions.
 		interrupts := done == nil && !m.Dirty
 		advance := func(c *tables.Cursor) { c.Dirty = c.Dirty || interrupts }
 		write := func(db *dbfile.Conn) error {

@@ -139,6 +139,8 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 	r.mark = end
 	var others []member
 	for _, m := range members {
+		// After a recovery, the log may end at 80 while the table is at 100. The table has rows of lost events, and
+		// would skip the new events 81 to 100.
 		if m.Offset > end.Offset || m.Offset > 0 && m.History != end.History || m.Removal > end.Removal {
 			r.scheduler.reportForeign(m.Table)
 			return false, nil
@@ -162,6 +164,9 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 
 // end returns the end of the log. If the replica seems to be behind a table, it asks the leader, because only then does
 // that mean that the table belongs to another history.
+//
+// A follower that is catching up may be at offset 80, and its table at 100. Without the leader, that table would be
+// rebuilt.
 func (r *runner) end(ctx context.Context, members []member) (feed.Mark, error) {
 	end, err := r.o.Feed.End(ctx, r.shard, true)
 	isAhead := func(m member) bool {
@@ -207,7 +212,9 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 		return false, nil
 	}
 	if !m.Built {
-		if r.skipsStates(m) { // the events that superseded the skipped ones may be beyond the end of that read
+		// The read has ended at offset 100, and has skipped an entity because of its new event at 101. If the table
+		// counted as built now, it would have no row of that entity. A second pass skips nothing.
+		if r.skipsStates(m) {
 			r.caughtUp = true
 			return false, nil
 		}
@@ -216,6 +223,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 		}
 		r.scheduler.wakeReconciler()
 	}
+	// A table whose states take a second each would delay the shared runner, and be evicted again with each event.
 	if l.Stall.Idle(); r.slow {
 		return true, nil
 	}
@@ -238,7 +246,9 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	if err != nil {
 		return false, err
 	}
-	if b.last && !oldest.Built && b.end.Offset < end.Offset { // the end has come from another replica
+	// A new node can get the end from the leader, and then read its own empty replica. The table would count as built,
+	// and its queries would wait instead of being forwarded.
+	if b.last && !oldest.Built && b.end.Offset < end.Offset {
 		return false, errors.New("the replica has not caught up with its leader yet")
 	}
 	if err := r.endAtCommit(ctx, b, end.Removal); err != nil {
@@ -313,6 +323,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*tables.Upda
 		return nil, err
 	}
 	budget := math.MaxInt
+	// A single commit has no limit, because it cannot be divided. One with 20 MiB of rows would be retried forever.
 	if b.commits > 1 {
 		budget = maxBatchBytes
 	}

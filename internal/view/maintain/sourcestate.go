@@ -62,7 +62,9 @@ func (r *runner) watchExpiry(ctx context.Context, m member, end position.Positio
 		return err
 	}
 	i := slices.IndexFunc(removal.Topics, func(t event.TopicRemoval) bool {
-		expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
+		// Erasures and compaction advance only t.Offset. By that alone, one erasure in a topic whose limit has deleted
+		// nothing would make every later query warn.
+		expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset)
 		return t.Topic == m.Plan.Topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
 	})
 	var upTo uint64

@@ -34,6 +34,8 @@ var errNoHandler = errors.New("no handler is attached, and an event has no snaps
 
 // skipsStates reports whether the runner ignores the events that a later one in the log supersedes, so that a build loads
 // each entity once.
+//
+// An entity with 1,000 events in 50 batches would otherwise be loaded 50 times.
 func (r *runner) skipsStates(m member) bool {
 	return m.Plan.WithState && !m.KeepsHistory && !m.Built && !r.caughtUp
 }
@@ -100,6 +102,7 @@ func (r *runner) mapStates(ctx context.Context, m member, to *rowmap.Mapper, rec
 			origins.Unmarked = source.unmarked && len(int64mark.Of(state.Data)) == 0
 			to.Merge(&origins)
 			to.MapState(targets[i], needed[i], state, nil)
+		// One entity with an event that its handler cannot read would otherwise stall the rows of all others.
 		case isPermanent(err):
 			to.MapState(targets[i], needed[i], nil, fmt.Errorf(foldFailure+"%w", err))
 		default:
@@ -194,6 +197,8 @@ func (r *runner) stateFromEvents(
 		state, err = r.o.States.After(foldCtx, string(e.Topic), string(e.Key), e.Revision, nil, source.version)
 	}
 	tooLong := !r.shared && time.Until(deadline) < stateTimeout/4 // each hop gives up a little earlier
+	// If retention has deleted the first events of an entity, or its fold always times out, only its snapshot has the
+	// state. The rebuild would otherwise replace a usable row with an error, or never end.
 	if err != nil && (isPermanent(err) || tooLong) {
 		origins.LackedHistory = true
 		return r.stateFromSnapshot(ctx, e, source)

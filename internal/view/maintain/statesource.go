@@ -38,7 +38,9 @@ func stateSourceOf(t *tables.Table, states States) stateSource {
 		version := t.Version()
 		source.version = &version
 	}
-	if source.version == nil && !t.IsBuilt() { // a restart of the handlers must not fill it with outdated states
+	// While the handlers of version 2 restart, any snapshot would do. A build would take those of version 1 that idle
+	// entities still have, and replace a table with current rows.
+	if source.version == nil && !t.IsBuilt() {
 		source.minVersion = t.Def.StateVersion
 	}
 	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
@@ -53,6 +55,8 @@ func (s stateSource) record(version uint32, origins *rowmap.StateOrigins) error 
 			return fmt.Errorf("a handler declares state version %d, but returns version %d; "+
 				"declare the version that it returns", *s.version, version)
 		}
+		// A handler declares version 2, but returns 3. Recording 3 would make the table unfit for 2, and so would each
+		// table that replaced it.
 		origins.Misdeclared = s.profiles
 		version = *s.version
 	}

@@ -97,6 +97,8 @@ func (l *definitionLog) add(next event.Batch) error {
 			continue
 		}
 		documents := [][]byte{e.Data}
+		// Retention may have deleted the definition before a rename from a to b, but not all row events that have a.
+		// Without this copy, those rows would get NULL for b.
 		if previous := e.Metadata[tabledef.MetadataPrevious]; previous != "" && len(versions) == 0 {
 			documents = [][]byte{[]byte(previous), e.Data}
 		}

@@ -23,6 +23,10 @@ func (r *runner) followTakeover(ctx context.Context, m member) error {
 }
 
 // watchTakeover updates Capture.HasForeignRows for a layout, which may be nil.
+//
+// Suppose that source shop is replaced by shop2, and row 7 is deleted in between. The snapshot of shop2 writes all
+// other rows again, but the view keeps row 7. Release 0.5 did not record that, so the runner searches for a row without
+// an event since the takeover.
 func (r *runner) watchTakeover(ctx context.Context, m member, l *rowmap.Layout) error {
 	if l == nil || len(l.Takeovers) == 0 || m.Capture.Coverage == nil {
 		return nil

@@ -104,7 +104,8 @@ func (w *wiper) wipe(ctx context.Context) error {
 			return err
 		}
 	}
-	// A full disk must not keep an erasure from completing.
+	// On a full disk, the record cannot be saved. The data has left the file nevertheless, so the receipt must not
+	// wait.
 	if err := w.writer.EndWipe(scope); err != nil && ctx.Err() == nil {
 		w.o.Logger.Warn("cannot record which erasures the views have applied; a restart will confirm them again",
 			"file", f.Path, "error", err)
@@ -152,6 +153,8 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 	if urgent && w.blockedSince.IsZero() {
 		w.blockedSince = began
 	}
+	// Queries that overlap without a pause would keep the log, and thus an erasure, waiting forever. Nothing waits
+	// after an expiry or the drop of a view, so those alone end no query.
 	if urgent && time.Since(w.blockedSince) > readerTimeout {
 		w.file.Readers.Interrupt(errOverdue)
 	}

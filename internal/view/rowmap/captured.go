@@ -71,9 +71,13 @@ func (m *Mapper) applyCaptured(c *Change, r *Record) bool {
 		m.keepRow(c, withProblem(nil, missedChange, errRefused(data)))
 	case !hasAfter(r.Type):
 		m.keepRow(c, withProblem(nil, missedChange, errNoRow(r)))
-	case m.failure != nil || !data["after"].IsObject(): // the previous row may not be loaded
+	// NeedsCapturedRow may be false for a RowUpdated with `after: 7`, so its row may not be loaded. Keeping the values
+	// would keep them only if the previous event is in the same batch.
+	case m.failure != nil || !data["after"].IsObject():
 		m.writeRow(c, m.builtinValues(c.Key, nil), withProblem(nil, missedChange, cmp.Or(m.failure, errNoRow(r))))
 	default:
+		// A refused update may have changed notes. If the next has `unchanged: [notes]`, the stored text may thus be
+		// outdated, and copying it would clear the error.
 		_, missed := m.before.problems[missedChange]
 		m.replaceRow(c, data, m.complete(data, exists && !missed))
 	}
@@ -93,8 +97,10 @@ func (m *Mapper) complete(data map[string]filter.Result, isCurrent bool) (row ca
 		then := m.Source[i].at(m.view.Offset)
 		value, present := after[then.Name]
 		switch {
+		// After `add column d text default 'new'`, the older events lack d, but their rows have "new".
 		case then.Name == "":
 			value = filter.JSONResult([]byte(then.Initial))
+		// The document null and the NULL of SQL are both null in data.after. `doc is null` must match only the latter.
 		case present && value.Kind == filter.Null && m.Source[i].Kind == tabledef.JSON && m.hasColumnText(then.Name):
 			value = filter.Result{Kind: filter.JSON, Text: "null"}
 		case present:
@@ -133,6 +139,8 @@ func (m *Mapper) replaceRow(c *Change, data map[string]filter.Result, from captu
 		m.scope.SetData(m.completedData(data, from))
 	}
 	var problems map[string]string
+	// With `where: data.after.notes != null`, an unknown value of notes would count as null, and silently delete the
+	// row.
 	if m.where != nil && m.where.readsAny(from.unknown) {
 		problems = m.where.report(nil, errUnchanged)
 	} else if !m.passesWhere() {
@@ -203,6 +211,7 @@ func convertCaptured(value filter.Result, c *SourceColumn) (any, error) {
 	if c.Kind != tabledef.JSONText || value.Kind != filter.Text {
 		return convert(value, c.Type)
 	}
+	// The event has such a document as a string. convert would store {"a":1} as the JSON string "{\"a\":1}".
 	document := tabledef.Document([]byte(value.Text))
 	if !json.Valid(document) {
 		return nil, errors.New("the text is not valid JSON")

@@ -10,6 +10,8 @@ import (
 
 // A source database has dates that SQLite misreads. A table records which of its columns have held one, so that only the
 // statements on those columns warn.
+//
+// For example, date('infinity') is NULL, and the text '10000-01-01' sorts before '2026-01-01'.
 
 // mayHaveDates includes all arrays, because a layout of release 0.5 lacks the types of their elements.
 func (c *SourceColumn) mayHaveDates() bool {
@@ -32,6 +34,8 @@ func (p *Plan) observeDates(column int, text string) {
 
 // HeldDates returns the kinds of dates that each column of Source has held. They change before a value is committed.
 func (p *Plan) HeldDates() []typing.Dates {
+	// Suppose that an old row has infinity, and a commit precedes the scan. If it saved the kinds seen so far, a
+	// restart would skip the scan, and no query would warn.
 	if p.hasUnscannedDates.Load() {
 		return slices.Repeat([]typing.Dates{typing.UnknownDates}, len(p.dates))
 	}

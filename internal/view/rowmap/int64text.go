@@ -50,6 +50,9 @@ func (p *Plan) RestoreInt64Columns(names, withText []string) {
 
 // convertResult is like convert, but records that a column without a type has a 64-bit integer of a state. It stores a
 // uint64 as text if that is too large for SQLite.
+//
+// Release 0.4 stored these integers as text, so its programs query `cents = '0'`. That matches the number 0 only
+// because the query knows from this record to compare both forms.
 func (m *Mapper) convertResult(x *expression, value filter.Result, columnType string) (any, error) {
 	stored, err := convert(value, columnType)
 	if _, isText := stored.(string); isText && x.mayStoreInt64 {

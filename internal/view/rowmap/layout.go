@@ -85,7 +85,8 @@ func (l *Layout) Expand(v *resource.View) {
 	if len(columns) > 0 {
 		v.Columns = columns
 	}
-	// As in the source database, an index disappears with its column.
+	// As in the source database, an index disappears with its column. With `indexes: [[email]]`, the table for the
+	// schema after `drop column email` would otherwise index a column that it lacks.
 	isGone := func(name string) bool {
 		_, exists := columns[name]
 		return !exists && !slices.Contains(v.BuiltinColumns(), name)
@@ -144,6 +145,7 @@ func LayoutOf(versions []TableVersion) (*Layout, error) {
 			return nil, fmt.Errorf("column %s of %s has a type that this version does not support (%s); upgrade this node",
 				c.Name, newest.QualifiedName(), c.Type.Kind)
 		}
+		// MySQL's bigint unsigned reaches 18446744073709551615, which does not fit SQLite's integer.
 		if c.Type.Kind == tabledef.Int && c.Type.Unsigned && c.Type.Bits >= 64 {
 			columnType = "decimal"
 		}
@@ -154,6 +156,9 @@ func LayoutOf(versions []TableVersion) (*Layout, error) {
 }
 
 // changesOf traces a column of the newest definition back through the earlier ones.
+//
+// It follows IDs, not names. If column c is dropped and another c is added, the new one must not get the values of the
+// old one from earlier events.
 func changesOf(c tabledef.Column, versions []TableVersion) (changes []ColumnChange) {
 	for i := len(versions) - 1; i > 0; i-- {
 		before := versions[i-1].Columns
@@ -238,6 +243,8 @@ func (l *Layout) LacksSourceTypes() bool { return l != nil && len(l.Types) != le
 
 // paddedSuffix follows the name of a column in an index that ignores its trailing spaces. It becomes part of the index's
 // name, so after a rollback, an earlier release replaces the index like any other that the view does not declare.
+//
+// A char(5) with 'ab   ' equals 'ab'. Queries compare it with that collation, so they could not use an ordinary index.
 const paddedSuffix = " collate " + typing.PaddedCollation
 
 // indexes returns a view's declared indexes, followed by one on the table's key unless one of them starts with it. That is
@@ -270,6 +277,7 @@ func (l *Layout) indexes(declared [][]string, names []string) [][]string {
 
 // IndexedColumn splits an entry of an index of an expanded view into a column's name and a COLLATE clause.
 func IndexedColumn(columns []Column, entry string) (name, collate string) {
+	// A captured column can have any name, including "code collate rtrim".
 	if slices.ContainsFunc(columns, func(c Column) bool { return c.Name == entry }) {
 		return entry, ""
 	}

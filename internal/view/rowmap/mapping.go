@@ -29,6 +29,8 @@ type Record struct {
 }
 
 // IsTombstone reports whether the event deletes its stream's rows. A stream without a key cannot be deleted.
+//
+// All events without a key have the key "", so one tombstone would otherwise delete the rows of all of them.
 func (r *Record) IsTombstone() bool { return string(r.Type) == event.Tombstone && len(r.Key) > 0 }
 
 // Change is the effect of one event on its stream's rows.
@@ -103,6 +105,8 @@ func (m *Mapper) MapEvent(r *Record) (c Change, ok bool) {
 		return c, ok
 	}
 	m.setEvent(r)
+	// If the migration of an event fails, where cannot be evaluated. Skipping the event would leave the row with its
+	// earlier values and without an error, so its columns get that failure instead.
 	if m.failure == nil && !m.passesWhere() {
 		return c, false
 	}
@@ -151,6 +155,7 @@ func (m *Mapper) fill(c *Change) {
 	if m.delete != nil && !m.deletesItems {
 		deletes, err := m.isTrue(m.delete)
 		if deletes {
+			// With per_event, only this event gets no row. Clear would also delete those of the earlier events.
 			c.Clear = !m.PerEvent
 			return
 		}
@@ -161,6 +166,8 @@ func (m *Mapper) fill(c *Change) {
 		return
 	}
 	list, err := m.eval(m.split)
+	// With `split: data.items`, an event Shipped {} says nothing about the items, and must not delete them. A state
+	// without the list is complete, so it has no items.
 	c.Clear = m.WithState || list.Kind != filter.None || err != nil
 	if err == nil && list.Kind > filter.Null && (list.Kind != filter.JSON || list.IsObject()) {
 		err = errors.New("the value is not a list")
@@ -168,7 +175,8 @@ func (m *Mapper) fill(c *Change) {
 	if err == nil {
 		err = m.fillItems(c, list, problems)
 	}
-	if err != nil { // one row stands for the list
+	// One row stands for the list. Otherwise, {"items": 7} would have no row that could report the error.
+	if err != nil {
 		row := m.builtinValues(c.Key, int64(0))
 		row[len(row)-1] = m.errorValue(m.split.report(problems, err))
 		c.Rows = [][]any{row}
@@ -214,8 +222,16 @@ func (m *Mapper) row(c *Change, problems map[string]string, index any) []any {
 	var missing []byte
 	for i, x := range m.values {
 		value, err := m.eval(x)
-		// A row event provides each of its columns, even if a path into it leads nowhere.
+		// A row event provides each of its columns, even if a path into it leads nowhere. With data.after.prefs.role:
+		//
+		//	RowRead     after: {prefs: {role: "admin"}}
+		//	RowUpdated  after: {}  unchanged: [prefs]
+		//	RowUpdated  after: {prefs: {}}
+		//
+		// The second event keeps the role. The third must set it to NULL, although a missing field usually keeps it.
 		isProvided := x.readsOnlyColumns() && !x.readsAny(unchanged) && hasRow
+		// An omitted column keeps its value, whatever the expression returns. With `unchanged: [notes]`, the column
+		// `notes: has(data.after.notes) ? data.after.notes : ""` would otherwise lose its text.
 		if !isProvided && (slices.Contains(unchanged, x.name) || slices.Contains(unchanged, x.LastMember())) {
 			value, err = filter.Result{}, nil
 		}

@@ -90,6 +90,7 @@ var (
 		"key": "text", "revision": "integer", "recorded": "timestamp", "type": "text", "offset": "integer", "item_index": "integer",
 	}
 	// impliedTypes has the kinds of values that SQLite could not tell from numbers and strings without a column type.
+	// For example, SQLite stores the true of data.total > 0 as 1.
 	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
 )
 
@@ -140,6 +141,8 @@ func (p *Plan) compileExpressions(v *resource.View) (err error) {
 	}
 	p.delete, err = p.add(row.Condition, "delete", "delete", v.Delete)
 	if p.delete != nil {
+		// `item.quantity == 0` compiles only with item, and omits single items. `type == "Canceled"` compiles without
+		// it, and must delete the rows even if the event has no list.
 		_, needsItem := whole.Condition(string(v.Delete), "delete")
 		p.deletesItems = needsItem != nil
 	}

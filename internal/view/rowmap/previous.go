@@ -51,6 +51,9 @@ func (m *Mapper) AddRow(from *sqlite.Stmt) error {
 }
 
 // AssumeCleared makes the mapper ignore the stored rows of streams that pending changes clear.
+//
+// A stream with three events is recomputed in the transaction that deletes its row. Starting from that row, `n: row.n +
+// 1` would count six.
 func (m *Mapper) AssumeCleared(pending []Change) {
 	for i := range pending {
 		m.forgetRow(pending[i].Key)
@@ -117,6 +120,8 @@ type previousRow struct {
 func (r *previousRow) Names() []string { return r.columnNames }
 
 // Column returns the value of a column. One with an error is unknown, not NULL, so reading it fails.
+//
+// Otherwise, `row.n == null ? 1 : row.n + 1` would start again at 1, and the error would disappear.
 func (r *previousRow) Column(name string) (filter.Result, error) {
 	i, exists := r.columnIndex[name]
 	_, failed := r.problems[name]
@@ -145,7 +150,8 @@ func resultOf(stored any, columnType string) filter.Result {
 		}
 		return filter.IntResult(v)
 	case float64:
-		if v == 0 { // SQLite does not keep the sign
+		// SQLite does not keep the sign. A row would have -0 within a batch, but 0 once it is read from the file.
+		if v == 0 {
 			v = 0
 		}
 		encoded, _ := json.Marshal(v) // it is finite

@@ -105,13 +105,17 @@ func (m *Mapper) applyRefusal(c *Change, r *Record) bool {
 	data := maps.Collect(m.scope.Payload().Members())
 	_, hasPlace := data["place"]
 	refusedType := data["type"].Text
+	// The refusal of another event, such as {"type": "Patched"}, does not stand for a row that the view lacks.
 	if !hasPlace && !hasAfter([]byte(refusedType)) && refusedType != tabledef.RowDeleted {
 		return false
 	}
+	// A view with `types: [RowDeleted]` would have ignored a refused RowUpdated, so it gets no error.
 	if len(m.types) > 0 && !m.mayList(refusedType) {
 		return false
 	}
 	if m.where != nil {
+		// A refusal has a key, but no row. `key != "1"` can therefore exclude it. `data.after.active` would exclude
+		// every refusal, and leave an outdated row without an error.
 		isByKey, _ := m.where.IsConstantPerStream()
 		if isByKey && !m.passesWhere() {
 			return false

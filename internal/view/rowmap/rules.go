@@ -88,6 +88,9 @@ func (m *Mapper) rulesFor(r *Record) []*rule {
 
 // applyRules sets c to the effect of the first rule that matches an event. It reports false if no rule lists the event's
 // type. Otherwise, the event is a source even if it has no effect, because it may gain one when an earlier event is removed.
+//
+// Suppose that Opened creates a row, Closed deletes it, and Deposited adds to it. After Opened and Closed, a Deposited
+// has no effect. It gains one when Closed is erased, and its own erasure must then recompute the row.
 func (m *Mapper) applyRules(c *Change, r *Record) bool {
 	candidates := m.rulesFor(r)
 	if len(candidates) == 0 {
@@ -97,6 +100,7 @@ func (m *Mapper) applyRules(c *Change, r *Record) bool {
 	exists := m.readRow(c.Key)
 	m.scope.SetRow(&m.before)
 	for _, candidate := range candidates {
+		// Otherwise, a late Deposited would revive the row that Closed has deleted.
 		if !exists && !candidate.create {
 			continue
 		}
@@ -118,6 +122,10 @@ func (m *Mapper) applyRules(c *Change, r *Record) bool {
 
 // failRow sets c to the effect of an event whose rule is unknown. It may have changed any column, so the error stays until
 // the row is deleted. Without a row, the event counts as skipped.
+//
+// Suppose that the where of a rule which adds to total fails for one event. The next event computes total without an
+// error, but from a value that may lack that amount. The error is therefore stored under the name of the where, which
+// no event sets.
 func (m *Mapper) failRow(c *Change, name string, err error) {
 	if !m.readRow(c.Key) {
 		m.Unmatched++
@@ -146,7 +154,9 @@ func (m *Mapper) setColumns(c *Change, r *rule) {
 		switch {
 		case err == nil:
 			delete(problems, x.name)
-		case !hadError || !m.before.readFailed: // otherwise, the earlier error names the cause
+		// Once an event has failed to set total, `row.total + 1` fails for each later one with "unknown because of an
+		// earlier error". That must not replace the first error, which names the cause.
+		case !hadError || !m.before.readFailed:
 			problems = x.report(problems, err)
 		}
 	}
@@ -159,7 +169,9 @@ func (m *Mapper) evalSetter(x setter) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if value.Kind == filter.None && x.readsRow { // NULL would silently discard what earlier events have contributed
+	// With `total: row.total + data.amount`, NULL for an event without an amount would silently discard the sum of all
+	// earlier events.
+	if value.Kind == filter.None && x.readsRow {
 		return nil, fmt.Errorf("%s reads a field that is missing at revision %d; test for it with has()",
 			x.Field(), m.view.Revision)
 	}

@@ -60,6 +60,7 @@ func convertUntyped(v filter.Result) (any, error) {
 		if n, err := strconv.ParseInt(v.Text, 10, 64); err == nil {
 			return n, nil
 		}
+		// 1.5 and 1e3 are reals. An ID such as 18446744073709551615 is not, because a real would silently round it.
 		if v.Computed || strings.ContainsAny(v.Text, ".eE") {
 			return convert(v, "real")
 		}
@@ -87,6 +88,8 @@ func parseInteger(text string) (int64, bool) {
 }
 
 // parseReal parses a finite number in decimal notation.
+//
+// strconv alone would accept the strings "Inf", "NaN" and "0x1p4".
 func parseReal(text string) (float64, bool) {
 	f, err := strconv.ParseFloat(text, 64)
 	return f, err == nil && !math.IsInf(f, 0) && !math.IsNaN(f) && !strings.ContainsAny(text, "xX_")

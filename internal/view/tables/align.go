@@ -12,6 +12,9 @@ import (
 
 // Tables with different runners are rarely at one offset while appends continue. A query that waits for that therefore
 // stops its tables at the offset of the foremost, until the others have arrived.
+//
+// Suppose that a join reads one view at offset 120, and one with slow states at 100. When the second reaches 120, the
+// first would be at 140, and the query would time out.
 
 // Demand is what a query needs of its tables. Its methods require the read lock.
 type Demand struct {

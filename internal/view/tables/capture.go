@@ -38,6 +38,8 @@ func (t *Table) SourceOf(l *rowmap.Layout) (resource.Resource, bool) {
 	if r, exists := meta.Resource(resource.KindSource, name); exists {
 		return r, true
 	}
+	// After source shop was replaced by shop2, the layout names shop until shop2 writes a definition. Queries would
+	// otherwise warn that the source has been deleted.
 	all, _, _ := meta.Resources(resource.KindSource)
 	for _, r := range all {
 		if spec, err := r.Source(); err == nil && spec.Events == nil && spec.MayIngest(topic) {
@@ -63,7 +65,9 @@ func (t *Table) SourceCaveat(offset uint64, isEnd bool) Caveat {
 	}
 	r, exists := t.SourceOf(l)
 	u := cmp.Or(t.Capture.Coverage.CheckPresent(t.Plan.Topic, offset, isEnd), t.checkTakeover(l, offset))
-	if u == nil && !t.Capture.IsExamined.Load() { // the runner of another table has read the records
+	// Two views of one topic share its records. After a restart, the first one's runner may have read them before the
+	// second has found its expired rows. A query of the second would then not warn.
+	if u == nil && !t.Capture.IsExamined.Load() {
 		u = &coverage.Uncovered{Span: coverage.Span{Reason: coveragelog.Unread}}
 	}
 	c := Caveat{Unread: u != nil && u.Reason == coveragelog.Unread}
@@ -103,6 +107,9 @@ func DiffersFromTable(view, cause string) notice.Notice {
 }
 
 // hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
+//
+// If a limit of 30 days has deleted the only event of an old row, removing the limit does not restore the row. Only a
+// resync does.
 func (t *Table) hasExpiredRows() bool {
 	upTo := t.Capture.ExpiredUpTo.Load()
 	return upTo > 0 && !t.Capture.Coverage.ResyncedAfter(t.Plan.Topic, upTo)

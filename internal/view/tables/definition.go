@@ -40,6 +40,9 @@ type Definition struct {
 func (d *Definition) PlainName() string { return resource.PlainViewName(d.Name) }
 
 // Placement distinguishes a topic from earlier ones of the same name. It is zero while the topic does not exist.
+//
+// If orders is deleted and created again while this node is down, the name alone would not show that the table has the
+// rows of another topic.
 type Placement struct {
 	Created int64    `json:"created"`
 	Shards  []uint32 `json:"shards"`
@@ -80,6 +83,8 @@ func (d *Definition) Defines(name string) bool {
 	for column := range d.Spec.Columns {
 		names = append(names, column)
 	}
+	// In o.total, the dot follows an alias. In a view named main.orders, it is part of the name, so both forms are
+	// compared.
 	unqualified := name[strings.LastIndexByte(name, '.')+1:]
 	return slices.ContainsFunc(names, func(known string) bool {
 		return strings.EqualFold(known, name) || strings.EqualFold(known, unqualified)

@@ -30,6 +30,8 @@ func (h *hiddenTable) internal(suffix string) string { return indexes.InternalNa
 
 // register adds the table to @tables. Its cursors are beyond the end of every log. An earlier release therefore never
 // writes to it, and confirms no erasure in its topic before dropping it.
+//
+// With a cursor at 0, release 0.5 would take it for a view of that topic after a rollback, and start to build it.
 func (h *hiddenTable) register(db *dbfile.Conn) error {
 	p := progress{Cursors: map[uint32]Cursor{}}
 	for _, shard := range h.def.Topic.Shards {

@@ -31,6 +31,8 @@ func (t *Table) historyColumns() []rowmap.Column {
 
 // versionWriter records a batch of changes in a table's history. A version that the batch itself ends is written complete,
 // which saves an update of every index.
+//
+// If a batch changes a stream at offsets 5 and 8, the first version is inserted with _from = 5 and _to = 8.
 type versionWriter struct {
 	db       *dbfile.Conn
 	shard    int64

@@ -79,6 +79,9 @@ func (p *indexPlan) discards(t *Table) bool {
 }
 
 // planIndexes sets the indexPlan of an assignment. A table keeps its indexes until all the new ones can be added at once.
+//
+// If `indexes: [[a]]` becomes `[[a, b]]`, dropping the first index at once would make lookups by a scan the table for
+// the whole build.
 func (w *Writer) planIndexes(a *Assignment) error {
 	t, spec := a.Table, &a.Def.Spec
 	if a.IsNew {

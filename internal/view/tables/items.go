@@ -13,6 +13,9 @@ import (
 // With keep_unchanged, a new list replaces only the items that differ. Each list is compared with the stored rows, after
 // the previous event has been written, so the result does not depend on where batches end. An event that changes no item
 // is still a source, because it may change some once an earlier event is erased.
+//
+// If the events at offsets 5 and 8 both have the list [a], the version of a begins at 5. Once 5 is erased, it begins at
+// 8, and the erasure of 8 must then find the stream.
 
 // itemIndexColumn is the position of item_index in the rows of a split view.
 const itemIndexColumn = 3

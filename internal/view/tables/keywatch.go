@@ -69,6 +69,8 @@ func (ws *keyWatches) record(u *Update) {
 	t := u.Table
 	previous := t.watched.valueKinds
 	t.watched.valueKinds = t.valueKinds()
+	// Once any key has stored the text "120" in total, `where key = 'a' and total > 100` gets a warning. Such a commit
+	// therefore counts for all keys.
 	if len(u.Only) == 0 || t.watched.valueKinds != previous {
 		return
 	}

@@ -38,7 +38,9 @@ func (l *Lane) HasFailed() bool { return l.cause != nil }
 func (s *Set) ReportEnd(l *Lane, end feed.Mark) {
 	s.Update(func() {
 		l.end = end.Offset
-		if !l.started { // the table never reads what has been removed already
+		// The table never reads what has been removed already. If it started at 0, creating a view would turn the
+		// receipt of every earlier erasure in its topic from erased back to removed.
+		if !l.started {
 			l.started = true
 			l.wiped = end.Removal
 			l.history = end.History

@@ -35,15 +35,19 @@ func (t *Table) needsRebuild() (needed, superseded bool) {
 	return false, false
 }
 
-// hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
-// as patches, and did not update a view with the name that upserts use. The caller holds the read lock.
+// hasLegacyRows reports whether a release before 0.5 may have written wrong rows, for one of two reasons:
+//
+// It treated the row events of a captured table as patches. With the column data.after.prefs.role, an update that set
+// prefs to {} kept the role. It also never updated a row of a view named excluded; see upsert.
 func (t *Table) hasLegacyRows() bool {
 	return !t.progress.Corrected && (t.Plan.OfCapturedTable || t.Def.Name == "excluded")
 }
 
 // lacksInt64Text reports whether a table must be built again, because it may have rows for which the 64-bit integers of
 // Protobuf states were only numbers, as in release 0.5. An expression that needed their text has either failed, or is
-// one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns. The caller holds the read lock.
+// one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns.
+//
+// For example, `state.cents == "0"` was false in release 0.5, and is true now.
 func (t *Table) lacksInt64Text() bool {
 	p := &t.progress
 	if p.Int64Text && !p.Unmarked {
@@ -53,6 +57,8 @@ func (t *Table) lacksInt64Text() bool {
 		return false
 	}
 	d := t.Def.Deployment(t.o.States)
+	// While a handler is attached to a node of release 0.5, a new table would get the same states, and be replaced in
+	// turn.
 	return d.HasProtobufStates && !d.HasUnmarkedStates
 }
 
@@ -74,6 +80,9 @@ const refusedZoneName = `*[0-9Z][[]*does not fit the type timestamp*`
 
 // loadZoneNames sets progress.ZoneNames for a table of an earlier release, unless that may have refused a time with a
 // zone name. Such a table is built again, so that it agrees with the tables that other nodes build.
+//
+// For example, Java writes 2026-03-01T09:00:00+01:00[Europe/Berlin]. Release 0.5 stored NULL and an error for it, or
+// skipped the event if its where called timestamp().
 func (t *Table) loadZoneNames(db *dbfile.Conn) error {
 	p := &t.progress
 	if p.ZoneNames {
@@ -85,7 +94,9 @@ func (t *Table) loadZoneNames(db *dbfile.Conn) error {
 	}
 	pattern := refusedZoneName
 	if parsesTimes {
-		pattern = "*" // the progress does not count the errors of past versions
+		// The progress does not count the errors of past versions. If a later event has corrected the row, only its
+		// history still has the failure of timestamp(), whose text the pattern need not match.
+		pattern = "*"
 	}
 	rows := t.Names.Rows
 	if t.KeepsHistory {
@@ -99,6 +110,9 @@ func (t *Table) loadZoneNames(db *dbfile.Conn) error {
 
 // inferVersions completes the progress of a table that release 32ad92ea has written. After a rollback, that release
 // also used the snapshots of higher versions, without recording that.
+//
+// It stored only the lowest version. A table for version 2 with oldest_state 1 gets the versions [2, 1], and is thus
+// mixed.
 func (t *Table) inferVersions() {
 	p := &t.progress
 	if p.OldestState == nil || len(p.Versions) > 0 {

@@ -35,6 +35,8 @@ func (w *Writer) loadTables(db *dbfile.Conn) (all []*Table, err error) {
 		}
 		id := row.Column(0).Int()
 		w.lastID.Store(id)
+		// This is a hidden table. Its build or its drop was interrupted, and the temporary triggers that kept it
+		// current are gone.
 		if d.Resource == "" {
 			w.discarded = append(w.discarded, &hiddenTable{id: id, def: d})
 			return nil
@@ -44,6 +46,8 @@ func (w *Writer) loadTables(db *dbfile.Conn) (all []*Table, err error) {
 			return err
 		}
 		all = append(all, t)
+		// newTable has set these fields for an empty table, and Unmarshal keeps the value of a missing one. A table of
+		// release 0.5, which has no int64_text, would otherwise count as correct.
 		t.progress.Corrected = false
 		t.progress.Int64Text = false
 		t.progress.ZoneNames = false

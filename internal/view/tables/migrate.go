@@ -74,6 +74,9 @@ func (w *Writer) applyMigration(dropped []*Table, changed []Assignment) {
 
 // hideCollidingHistories keeps a history table under its internal name while a view has its public one. apply prevents
 // that for the current definitions, but a table of an earlier one serves until it is replaced.
+//
+// Suppose that one apply removes the history of orders, and adds a view named orders_history. The old table of orders
+// serves during its rebuild, so creating the new view would fail because its name is taken.
 func hideCollidingHistories(all []Assignment) {
 	serving := map[string]bool{}
 	for i := range all {

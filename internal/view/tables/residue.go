@@ -22,6 +22,8 @@ type Wipe struct {
 // call AbortWipe. A later deletion sets residue again.
 func (w *Writer) BeginWipe() (scope *Wipe) {
 	w.set.Update(func() {
+		// An erasure deletes nothing from a dropped table that is still being emptied, or from the unallocated space of
+		// pages that an earlier release has written. Its receipt would say erased while they still have the data.
 		if len(w.discarded) > 0 || w.File.HasPendingPages() || w.set.writer != w {
 			return
 		}
@@ -143,7 +145,9 @@ func (t *Table) erased(view string) (all []retention.ViewProgress) {
 		}
 		progress := retention.ViewProgress{View: view, Topic: t.Plan.Topic, Shard: shard, FromEvents: !t.Plan.WithState}
 		progress.History = t.progress.Cursors[shard].History
-		if !t.foreign { // the removals of another history are unrelated
+		// The removals of another history are unrelated. A recovery reuses entry indexes, so a table that has wiped
+		// removal 90 of the old log would confirm a new erasure at 80.
+		if !t.foreign {
 			progress.UpTo = l.wiped
 		}
 		all = append(all, progress)

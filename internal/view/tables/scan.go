@@ -22,6 +22,8 @@ func (t *Table) beginScan() scan {
 
 // endScan returns the error of a scan, or else calls save. It does neither if the table was dropped, renamed or indexed
 // meanwhile.
+//
+// If the view was renamed from a to b, the scan has failed to find a, or has read another view that has taken the name.
 func (w *Writer) endScan(s scan, failure error, save func(*dbfile.Conn) error) error {
 	return w.File.WithConn(func(db *dbfile.Conn) error {
 		if s.t.dropped || s.t.statistics.alterations != s.alterations {

@@ -28,6 +28,8 @@ func (w *Writer) newSchemaChange(db *dbfile.Conn) *schemaChange {
 // migrate drops some tables, and gives others their assignments. A table that gives up a public name first takes its
 // internal one, because its new name may still belong to another. No other is renamed, since that parses the whole
 // schema.
+//
+// If view a is renamed to b while b is renamed to c, the first rename would otherwise fail because b exists.
 func (c *schemaChange) migrate(dropped []*Table, changed []Assignment) error {
 	for _, t := range dropped {
 		if err := c.dropTable(t); err != nil {

@@ -80,6 +80,9 @@ func (c *Catalog) IsIdle(stored string) bool { return c.started.idle[stored] }
 
 // IsGrantable reports whether the query permission on a view's plain name covers this definition. An idle one may have
 // columns that were removed to hide them, and one of another topic merely shares the name.
+//
+// For example, build 2 removes the column email from users. A caller who may only query users must not read the emails
+// by naming the table of build 1.
 func (c *Catalog) IsGrantable(stored string) bool {
 	return !c.started.idle[stored] && !c.started.otherTopic[stored]
 }
@@ -115,6 +118,9 @@ func startedViewsOf(views []resource.Resource, states Deployments) startedViews 
 
 // DefaultViews is like resource.DefaultViews, but skips a build whose handlers another running build has replaced. Its
 // table cannot advance, although it is recorded as running until the next survey, or while its web tier runs.
+//
+// For example, once the handlers of state version 2 have replaced those of version 1, a dashboard would otherwise wait
+// for the table of version 1, whose states nothing computes.
 func DefaultViews(views []resource.Resource, states Deployments) map[string]*resource.Resource {
 	defaults := resource.DefaultViews(views)
 	var running []*resource.Resource

@@ -69,6 +69,8 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 		}
 	}
 	for i, c := range l.Columns {
+		// A source column named key is key_ in the view. `where key = 7` then compares the built-in column, which is
+		// probably not what its author means.
 		hiding, exists := columns[strings.ToLower(c.Name)]
 		if exists && nameOf(i) != c.Name {
 			hiding.Hides = nameOf(i)

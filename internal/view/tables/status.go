@@ -19,6 +19,9 @@ func (t *Table) Cause() error {
 
 // MayLackRows reports whether a removal may have deleted rows that the table has yet to replace, either by recomputing
 // their streams or from newer events that it cannot apply.
+//
+// For example, compaction removes the event that a row came from while no handler is attached. The row is deleted, and
+// the newer event cannot be applied, so a stale query would silently omit the entity.
 func (t *Table) MayLackRows() bool {
 	for shard, l := range t.Lanes {
 		if c := t.progress.Cursors[shard]; c.Dirty || c.Removal > 0 && l.cause != nil {
@@ -83,7 +86,9 @@ func (t *Table) Warnings() (all []notice.Notice) {
 			"view %s has read a version of an event that its build does not declare, so rows may lack values; "+
 				"deploy a build that declares it", name))
 	}
-	if resource.IsStartedView(t.Def.Name) { // the start has checked its fields, and an optional one may never have been set
+	// The start has checked its fields. An optional one, such as state.coupon, may never have been set, and is not
+	// misspelled.
+	if resource.IsStartedView(t.Def.Name) {
 		return all
 	}
 	if t.IsBuilt() {

@@ -8,6 +8,8 @@ import (
 
 // A column without a type must be converted for a comparison with a key, which rules out some plans. That is unnecessary
 // for a text column: one that has never held a number.
+//
+// In `orders.customer = customers.key`, a customer that is stored as the number 7 would not equal the key '7'.
 
 // textColumns returns the indexes of the text columns. It never returns nil.
 func (t *Table) textColumns() []int {

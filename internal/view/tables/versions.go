@@ -31,6 +31,9 @@ func (t *Table) HasStates() bool { return len(t.progress.Versions) > 0 }
 
 // AvoidsSnapshots reports whether the table's next states must be folded from the events. Commands derive new snapshots
 // from stale ones, so those would undo a rebuild even after it has ended.
+//
+// Suppose that a snapshot has a balance of 90, and the rebuild has computed 100. The next deposit of 5 stores a
+// snapshot with 95, which would replace the correct row.
 func (t *Table) AvoidsSnapshots() bool {
 	return t.Def.FromEvents && (!t.IsBuilt() || t.progress.SnapshotsDiffer())
 }
@@ -94,7 +97,8 @@ func (s *Set) SelectTables(want *Definition) (chosen Selection) {
 		chosen.SuccessorVersion = PreferredVersion(nil, others)
 	}
 	chosen.Current = take(chosen.Version)
-	// Without handlers, as just after a restart, it is unknown whether an existing successor is still needed.
+	// Without handlers, as just after a restart, it is unknown whether an existing successor is still needed. A restart
+	// during a rollout from version 1 to 2 would otherwise discard the table for version 2.
 	if chosen.SuccessorVersion != nil || chosen.Version == nil {
 		chosen.Successor = take(chosen.SuccessorVersion)
 	}
@@ -108,9 +112,13 @@ func (t *Table) fits(version *uint32, d entity.Deployment) bool {
 	switch {
 	case version == nil:
 		return true
+	// A provisional table is replaced only once a handler can do better. Otherwise, a rebuild that used snapshots for
+	// lack of a handler would be followed by another that does the same, without end.
 	case t.isMixed(), isProvisional && slices.Contains(d.StateVersions, *version):
 		return false
-	case len(p.Versions) == 0 && p.Errors == 0 && t.Def.Serving: // it has no rows yet
+	// It has no rows yet. A view that was applied before its first handler attached would otherwise be replaced,
+	// although it can take any version.
+	case len(p.Versions) == 0 && p.Errors == 0 && t.Def.Serving:
 		return true
 	}
 	return t.Version() == *version
@@ -136,6 +144,8 @@ func (t *Table) isFromEarlierFold() bool {
 	}
 	d := t.o.States.Deployment(t.Plan.Topic)
 	pin := t.Def.Spec.StateVersion
+	// The table is dropped at once. If it is pinned to version 1 and only version 2 is attached, nothing could compute
+	// its rows again.
 	canRebuild := len(d.StateVersions) > 0 && (pin == nil || slices.Contains(d.StateVersions, *pin))
 	return canRebuild && !d.IsCheckingFold && d.FoldID != t.Def.FoldID
 }
@@ -156,7 +166,8 @@ func (s *Set) StateWarnings(t *Table) (all []notice.Notice) {
 	if conflict := s.versionConflict(t); conflict != "" {
 		all = append(all, notice.New(notice.MixedStateVersions, "view %s %s", t.Def.PlainName(), conflict))
 	}
-	// What one view has discovered about the snapshots applies to all that read them.
+	// What one view has discovered about the snapshots applies to all that read them. If only one of two views of
+	// account was rebuilt, the other has the wrong rows, and needs the warning most.
 	isStale := func(other *Table) bool {
 		return other.progress.SnapshotsDiffer() && other.Plan.Topic == t.Plan.Topic && other.Version() == t.Version()
 	}

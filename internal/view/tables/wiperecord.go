@@ -59,7 +59,9 @@ func (w *Writer) loadWipe(db *dbfile.Conn, all []*Table) {
 	}
 	newest := map[uint32]wipedLane{}
 	unknown := retention.ViewProgress{AnyTopicUpTo: map[uint32]uint64{}}
-	for _, l := range w.savedWipe { // any of these tables may have been dropped since
+	// Any of these tables may have been dropped since, with its pages still in the write-ahead log. Its topic must stay
+	// reported until the next wipe, although Load has found no table of it.
+	for _, l := range w.savedWipe {
 		progress := retention.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo, History: l.History}
 		w.dropped = append(w.dropped, progress)
 		if l.newestRemoval() > newest[l.Shard].newestRemoval() {
@@ -73,6 +75,8 @@ func (w *Writer) loadWipe(db *dbfile.Conn, all []*Table) {
 			c := t.progress.Cursors[shard]
 			l.started = c.Offset > 0
 			l.history = c.History
+			// A recovery reuses entry indexes. A wipe of removal 90 in the old history would otherwise confirm a new
+			// erasure at 80.
 			if l.started && c.History == newest[shard].History {
 				l.wiped = w.oldestWipe(t.Plan.Topic, shard, newest[shard].newestRemoval())
 			}

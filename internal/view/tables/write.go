@@ -58,19 +58,26 @@ func (t *Table) upsert(missing string) string {
 		return sql
 	}
 	p := t.Plan
-	// Without the alias, a view named excluded would hide the new row.
+	// SQLite calls the new row "excluded", which is also a valid name for a view. Without the alias, in
+	//
+	//	insert into excluded values ('a', 2) on conflict (key) do update set n = excluded.n
+	//
+	// excluded.n would be the stored value, so the row would never change.
 	sql := "insert into " + t.Names.Rows + ` as "@row" values (?` + strings.Repeat(", ?", len(p.Columns)-1) + ")"
 	if p.Folds() || t.Def.Spec.KeepUnchanged {
 		sql += " on conflict (" + sqlite.QuoteList(p.PrimaryKey()) + ") do update set " + replaceColumns(p.Columns)
 	} else if !p.PerEvent && !p.IsSplit() {
 		sql += " on conflict (key) do update set revision = excluded.revision, recorded = excluded.recorded"
+		// resolved lists the errors that the event ends. If _error has errors for a and b, and the event sets only a,
+		// that of b must remain, because b is still NULL. Each event ends the error of the view's delete.
 		resolved := map[string]any{"delete": nil}
 		for i, c := range p.OwnColumns() {
 			if missing == "" || missing[i] == 0 {
 				sql += fmt.Sprintf(", %[1]s = excluded.%[1]s", sqlite.Quote(c.Name))
 				resolved[c.Name] = nil
 			} else {
-				delete(resolved, c.Name) // a column may be named delete
+				// A column named delete would otherwise lose its error, although the event has not set it.
+				delete(resolved, c.Name)
 			}
 		}
 		patch, _ := json.Marshal(resolved) // cannot fail; column names contain no quotes

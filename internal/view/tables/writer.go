@@ -136,7 +136,9 @@ func (w *Writer) Commit(shard uint32, updates ...*Update) error {
 			return nil
 		}
 		err := w.set.transact(db, write, apply)
-		if err != nil { // the write-ahead log may keep the rows, and no removal would find them in a table
+		// The write-ahead log may keep the rows. If Ann's row was rolled back and she is then erased, the removal finds
+		// nothing in a table, and would not cause a wipe.
+		if err != nil {
 			w.set.Update(func() { w.residue = true })
 		}
 		return err
