@@ -66,6 +66,9 @@ func forbids(from, to string) string {
 	if pointsUp(from, to) {
 		return "it is in a higher layer (test/arch/layers.go); move the shared code down, or the wiring up into internal/node"
 	}
+	if pointsUpInViews(from, to) {
+		return "it is higher in viewLayers (test/arch/layers.go); move the shared code down, or pass a callback"
+	}
 	for dir, allowed := range confined {
 		if within(from, dir) && !within(to, dir) && !within(to, "api") && !listed(allowed, to) {
 			return "see confined in test/arch/imports.go"

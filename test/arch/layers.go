@@ -18,6 +18,19 @@ var layers = []string{
 	"background", "health", "peer", "base",
 }
 
+// viewLayers lists packages of internal/view from the top down. Each imports only later ones, and the packages of
+// internal/view that are not listed import none. internal/view/DESIGN.md has the same order.
+var viewLayers = []string{
+	"internal/view/query", "internal/view", "internal/view/maintain", "internal/view/tables",
+	"internal/view/indexes", "internal/view/rowmap", "internal/view/dbfile",
+}
+
+// pointsUpInViews reports whether an import within internal/view violates viewLayers.
+func pointsUpInViews(from, to string) bool {
+	fromLayer, toLayer := slices.Index(viewLayers, from), slices.Index(viewLayers, to)
+	return within(from, "internal/view") && toLayer >= 0 && (fromLayer < 0 || toLayer < fromLayer)
+}
+
 // testSupport lists the packages that tests of any layer may import.
 var testSupport = []string{"test/servers", "test/testkit", "test/testbin"}
 

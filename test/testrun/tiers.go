@@ -104,7 +104,7 @@ var corePackages = []string{
 	"./internal/seglog", "./internal/index", "./internal/replica", "./internal/shard", "./internal/router",
 	"./internal/entity", "./internal/entity/fields", "./internal/entity/statediff",
 	"./internal/filter/...", "./internal/schema/...",
-	"./internal/view/typing", "./internal/view/pages", "./internal/connector/sqllex",
+	"./internal/view/typing", "./internal/view/pages", "./internal/view/rowmap", "./internal/connector/sqllex",
 	".",
 }
 
