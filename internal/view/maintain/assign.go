@@ -47,7 +47,9 @@ func (r *Reconciler) assignRoles(want tables.Definition) (all []tables.Assignmen
 
 // assignTable returns the assignment of a table that computes a view in a state version, which may be nil. It creates the
 // table if t is nil. The caller holds the read lock, and sets the table's role.
-func (r *Reconciler) assignTable(t *tables.Table, want tables.Definition, version *uint32, serving *tables.Table) (tables.Assignment, error) {
+func (r *Reconciler) assignTable(
+	t *tables.Table, want tables.Definition, version *uint32, serving *tables.Table,
+) (tables.Assignment, error) {
 	next := want
 	if t != nil {
 		next = t.Def

@@ -96,8 +96,8 @@ func (x indexer) addRows(ctx context.Context, b indexJob, rowids []int64) error 
 	})
 }
 
-// sortNext returns the next rowids to add, in the order of the index. Like a query, it uses its own
-// connection and temporary files, and is ended if it delays an erasure.
+// sortNext returns the next rowids to add, in the order of the index. Like a query, it uses its own connection and
+// temporary files, and is ended if it delays an erasure.
 func (x indexer) sortNext(ctx context.Context, b indexJob) (rowids []int64, end int64, err error) {
 	conn, err := sqlite.OpenSandbox(x.file.Path, sqlite.Limits{
 		ValueBytes: math.MaxInt32, TextWork: math.MaxInt64, Memory: math.MaxInt64, MemoryReserve: math.MaxInt64,

@@ -378,7 +378,9 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		return r.commit(&tables.Update{Table: m.Table, Write: write, Advance: advance, Mapped: mapped, Removes: true})
 	}
 	for _, key := range keys {
-		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(m.Plan.Topic), Key: []byte(key), From: event.Point{Kind: event.Start}}
+		spec := event.ReadSpec{
+			Scope: event.ScopeStream, Topic: []byte(m.Plan.Topic), Key: []byte(key), From: event.Point{Kind: event.Start},
+		}
 		if onlyNewest {
 			spec.From, spec.Backwards, spec.Limit = r.point(m.Cursor), true, 1
 		}

@@ -354,7 +354,9 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*tables.Upda
 }
 
 // mapRecords returns the changes of events. It fails with ErrBatchTooLarge once their rows exceed budget.
-func (r *runner) mapRecords(ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int) ([]rowmap.Change, error) {
+func (r *runner) mapRecords(
+	ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int,
+) ([]rowmap.Change, error) {
 	if m.Plan.WithState {
 		return r.mapStates(ctx, m, to, records, budget)
 	}

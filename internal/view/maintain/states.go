@@ -61,7 +61,9 @@ func (r *runner) wantedStates(ctx context.Context, m member, records []*rowmap.R
 }
 
 // mapStates implements mapRecords for a view with states.
-func (r *runner) mapStates(ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int) ([]rowmap.Change, error) {
+func (r *runner) mapStates(
+	ctx context.Context, m member, to *rowmap.Mapper, records []*rowmap.Record, budget int,
+) ([]rowmap.Change, error) {
 	changes := make([]rowmap.Change, len(records))
 	for i, e := range records {
 		changes[i] = rowmap.Change{Key: string(e.Key), Offset: e.Offset, Recorded: e.Recorded, Tombstone: e.IsTombstone()}
