@@ -22,7 +22,7 @@ import (
 func (p *buildPlan) lockConstrainedTopics(ctx context.Context) error {
 	for _, d := range slices.Clone(p.changed) {
 		u, isConstraint := d.Body.(*resource.Unique)
-		if !isConstraint || p.kind(u.Topic) == nil || p.wantsOtherWriters(u.Topic) {
+		if !isConstraint || p.kind(u.Topic) == nil || p.writersInFiles(u.Topic) == resource.WritersAny {
 			continue
 		}
 		topic, err := p.plannedTopic(u.Topic)
@@ -47,10 +47,13 @@ func (p *buildPlan) lockConstrainedTopics(ctx context.Context) error {
 	return nil
 }
 
-// wantsOtherWriters reports whether the build's files set `writers: any` for a topic.
-func (p *buildPlan) wantsOtherWriters(topic string) bool {
+// writersInFiles returns the value of writers that the build's files set for a topic, or "" if they set none.
+func (p *buildPlan) writersInFiles(topic string) string {
 	i := slices.IndexFunc(p.files, isTopic(topic))
-	return i >= 0 && p.files[i].HasField("writers") && p.files[i].Body.(*resource.Topic).Writers != resource.WritersHandler
+	if i < 0 || !p.files[i].HasField("writers") {
+		return ""
+	}
+	return p.files[i].Body.(*resource.Topic).Writers
 }
 
 // plannedTopic returns the definition that a topic has once the plan is stored.
@@ -88,13 +91,14 @@ func (p *buildPlan) recordLocks(items []resource.Item) {
 }
 
 // unlockTopic undoes the lock that was applied together with a constraint that is now withdrawn. The lock stays if the
-// topic has been edited since, or has another constraint.
+// topic has been edited since, has another constraint, or is now locked by the build's files too.
 func (p *buildPlan) unlockTopic(ctx context.Context, withdrawn *resource.Resource) error {
 	store, name := p.server.store, topicOf(withdrawn)
 	constraints, version, _ := store.Resources(resource.KindUnique)
 	isConstrained := slices.ContainsFunc(constraints, func(r resource.Resource) bool { return topicOf(&r) == name })
 	r, exists := store.Resource(resource.KindTopic, name)
-	if isConstrained || !exists || !r.Version().Locks || r.Version().Change != withdrawn.Version().Change {
+	isOwnLock := exists && r.Version().Locks && r.Version().Change == withdrawn.Version().Change
+	if !isOwnLock || isConstrained || p.writersInFiles(name) == resource.WritersHandler {
 		return nil
 	}
 	locked, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec)
@@ -105,11 +109,14 @@ func (p *buildPlan) unlockTopic(ctx context.Context, withdrawn *resource.Resourc
 	if err != nil {
 		return err
 	}
-	_, _, err = store.ApplyResources(ctx, resource.ChangeSet{
+	change := resource.ChangeSet{
 		Items: itemsOf([]*resource.Declaration{unlocked}, false), Expect: &version,
 		Actor: actorOf(admin.CallerOf(ctx)), Service: p.hello.Service, Time: time.Now().UTC(),
+	}
+	return p.Audit.StartBuild(ctx, p.hello.Service, p.hello.Build, change.Items, func(ctx context.Context) (uint64, error) {
+		_, version, err := store.ApplyResources(ctx, change)
+		return version, err
 	})
-	return err
 }
 
 func withWriters(topic *resource.Declaration, writers string) (*resource.Declaration, error) {

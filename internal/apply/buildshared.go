@@ -175,7 +175,7 @@ func (p *buildPlan) reportLostResources(ctx context.Context) error {
 	}
 	for _, d := range slices.DeleteFunc(restart.changed, isView) {
 		p.note(fmt.Sprintf("service %s is running without its definition of %s, which was deleted, or was lost when "+
-			"the cluster was restored; to apply it again, restart the process",
+			"the cluster was restored or replaced; to apply it again, restart the process",
 			p.hello.Service, describeResource(d.Kind, d.Name)))
 	}
 	return nil

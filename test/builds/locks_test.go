@@ -2,6 +2,7 @@ package builds
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
@@ -87,19 +88,19 @@ func TestLockRequiresAdmin(t *testing.T) {
 
 func TestWithdrawalUndoesOnlyItsOwnLock(t *testing.T) {
 	for name, c := range map[string]struct {
-		resources, appliedLater []string
-		staysLocked             bool
+		resources, appliedLater, declaredLater []string
+		staysLocked                            bool
 	}{
 		"locked for the constraint": {},
 		"declared without writers":  {resources: []string{"{kind: topic, name: user, partitions: 1}"}},
 		"locked by the files":       {resources: []string{"{kind: topic, name: user, writers: handler}"}, staysLocked: true},
+		"locked by later files":     {declaredLater: []string{"{kind: topic, name: user, writers: handler}"}, staysLocked: true},
 		"another constraint":        {appliedLater: []string{"{kind: unique, name: key, topic: user, value: key}"}, staysLocked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onNode(t, func(t *testing.T, n *testcluster.Node) {
 				must(t, appendChange(t, n, "ann", "a"))
-				b := first(append(c.resources, numericEmail)...)
-				killed := b.connect(t, n)
+				killed := first(append(c.resources, numericEmail)...).connect(t, n)
 				must(t, killed.apply(nil))
 				killed.kill()
 				expectLocked(t, n, true)
@@ -107,7 +108,7 @@ func TestWithdrawalUndoesOnlyItsOwnLock(t *testing.T) {
 					apply(t, n, r)
 				}
 
-				p := b.connect(t, n)
+				p := first(slices.Concat(c.resources, c.declaredLater, []string{numericEmail})...).connect(t, n)
 				must(t, p.apply(nil))
 				p.attach()
 				expectError(t, p.awaitReady(), errs.Invalid, "unique email was withdrawn")
