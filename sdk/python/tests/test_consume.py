@@ -36,6 +36,8 @@ def test_arguments_are_checked_at_once(node: Server, name: str) -> None:
         for callback, concurrency, field in [(print, 0, "concurrency"), (None, 1, "callback"), (main, 1, "callback")]:
             with fails("invalid", field=field):
                 db.consume(name, callback, concurrency=concurrency)
+        with fails("invalid", field="callback"):
+            db.consume(name, lambda event: (yield))
     with fails("unavailable"):
         db.consume(name, print)
 

@@ -71,8 +71,8 @@ class StartedClient(Client):
         and logs each once.
         """
         check_concurrency(concurrency)
-        if not callable(callback) or inspect.iscoroutinefunction(callback):
-            raise invalid("callback", "consume needs a synchronous function; for an async one, use start_async")
+        if not callable(callback) or inspect.iscoroutinefunction(callback) or inspect.isgeneratorfunction(callback):
+            raise invalid("callback", "consume needs an ordinary function; for an async one, use start_async")
         self._call(self._check_consumer_group(name))
         if self._closing.is_set():
             raise closed_error()
