@@ -308,7 +308,7 @@ public final class GestaClient implements AutoCloseable {
     }
 
     /**
-     * Is like {@link #subscribe}, but never gives up. It throws at once unless the subscription is a consumer group.
+     * Runs {@link #subscribe}, but never gives up. It throws at once unless the subscription is a consumer group.
      * Afterwards, it retries every error with backoff, and logs each once.
      */
     public Worker consume(String name, int concurrency, Delivery.Handler handler) {
