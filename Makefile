@@ -66,7 +66,7 @@ endif
 # Releases and benchmarks are fully optimized. All other targets share one set of packages that compile about twice as
 # fast: without the profile or DWARF, and with inlining only where the tests measure allocations or spend their time.
 # docs/decisions/0035-build-optimizations.md explains the flags.
-PROFILED  := release bench bench-compare bench-growth bench-console
+PROFILED  := release bench bench-compare bench-growth bench-import bench-console
 OPTIMIZED := $(PROFILED) pgo test-release deploy release-test
 INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... \
   $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard))

@@ -10,6 +10,8 @@ const (
 	// maxBatchLines and maxBatchBytes limit a batch. They are large enough to make the cost of its check negligible.
 	maxBatchLines = 1024
 	maxBatchBytes = 1 << 20
+	// batchesAhead is the number of batches that may wait for the sender. It hides the latency of their checks.
+	batchesAhead = 4
 	// batchDelay is how long a batch waits for more lines from a slow input, such as a pipe.
 	batchDelay = 20 * time.Millisecond
 )

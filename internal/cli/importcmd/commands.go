@@ -3,6 +3,7 @@ package importcmd
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -42,8 +43,10 @@ type sentCommand struct {
 func (im *importer) sendCommands() {
 	go im.read() // in its own goroutine, because reading a pipe may block forever
 	var inFlight []*sentCommand
+	keysInFlight := map[string]bool{}
 	completeOldest := func() {
 		im.completeCommand(inFlight[0])
+		delete(keysInFlight, inFlight[0].key)
 		inFlight = inFlight[1:]
 	}
 	for lines := im.ahead; lines != nil && im.ctx.Err() == nil; {
@@ -65,9 +68,10 @@ func (im *importer) sendCommands() {
 				break
 			}
 			// Of two lines with the same key, the first must create the entity.
-			for slices.ContainsFunc(inFlight, func(c *sentCommand) bool { return c.key == l.key }) {
+			for keysInFlight[l.key] {
 				completeOldest()
 			}
+			keysInFlight[l.key] = true
 			inFlight = append(inFlight, im.startCommand(l))
 			if l.parseErr != nil && !im.skip {
 				lines = nil
@@ -116,9 +120,10 @@ func (im *importer) completeCommand(c *sentCommand) {
 
 // commandFor returns the command that creates the entity with a key.
 func (im *importer) commandFor(key string, data []byte) client.Command {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", im.typ, key, data))
+	// Later releases must compute the same ID, or they would not recognize the entities of this import.
+	sum := sha256.Sum256([]byte(im.typ + "\x00" + key + "\x00" + string(data)))
 	return client.Command{
-		Kind: im.topic, Key: key, Name: im.typ, ID: fmt.Sprintf("import-%x", sum[:16]),
+		Kind: im.topic, Key: key, Name: im.typ, ID: "import-" + hex.EncodeToString(sum[:16]),
 		Payload: client.Payload{ContentType: jsondata.TypeJSON, Data: data}, Metadata: importedMetadata,
 		Expect: client.None(), Strict: !im.fieldsUndeclared.Load(),
 	}

@@ -149,7 +149,7 @@ func (im *importer) unit() string {
 func (im *importer) appendEvents() {
 	im.defaultLimits, im.deleted = limits.Default(), newDeletions()
 	im.window, im.sent = newWindow(maxInFlight), make(chan sentLine, maxInFlight)
-	im.batches, im.lookups = make(chan *batch, 1), make(chan struct{}, lookahead)
+	im.batches, im.lookups = make(chan *batch, batchesAhead), make(chan struct{}, lookahead)
 	im.streams = newStreamCache(im.server, im.topic)
 	im.counts = newTally(tallyMemory)
 	defer im.counts.close()

@@ -88,7 +88,7 @@ func (im *importer) next() (l parsedLine, more bool) {
 // nextEvent reads a line as an event.
 func (im *importer) nextEvent() (l parsedLine, more bool) {
 	if im.rows != nil {
-		return im.nextRow()
+		return im.nextRow(!im.sendsCommands)
 	}
 	text, err := im.source.next()
 	l = parsedLine{number: im.source.line, fraction: im.source.fraction()}

@@ -195,8 +195,8 @@ func (r *rowSource) rewind() {
 }
 
 // nextRow reads a row. Its key is the text of its cell, and its generated ID is derived from the text of all rows up to
-// it, so neither depends on the encoding, the delimiter or the inferred types.
-func (im *importer) nextRow() (l parsedLine, more bool) {
+// it, so neither depends on the encoding, the delimiter or the inferred types. That ID is costly, and therefore optional.
+func (im *importer) nextRow(generatesID bool) (l parsedLine, more bool) {
 	r := im.rows
 	row, err := r.rows.Next()
 	r.count++
@@ -212,8 +212,11 @@ func (im *importer) nextRow() (l parsedLine, more bool) {
 		l.readErr = im.source.tableError(err)
 		return l, true
 	}
-	fmt.Fprintf(r.prefix, "%q\n", row.Cells)
-	l.event = client.Event{ID: fmt.Sprintf("row-%d-%x", r.count, r.prefix.Sum(nil)[:16]), Type: im.typ, ContentType: jsondata.TypeJSON, Data: row.JSON}
+	l.event = client.Event{Type: im.typ, ContentType: jsondata.TypeJSON, Data: row.JSON}
+	if generatesID {
+		fmt.Fprintf(r.prefix, "%q\n", row.Cells)
+		l.event.ID = fmt.Sprintf("row-%d-%x", r.count, r.prefix.Sum(nil)[:16])
+	}
 	if r.id >= 0 {
 		l.event.ID, l.parseErr = nonEmpty(row.Cells[r.id], "ID", "column "+r.table.Columns[r.id].Name)
 	}
@@ -227,7 +230,7 @@ func (im *importer) nextRow() (l parsedLine, more bool) {
 func (im *importer) checkRows() error {
 	defer im.rows.rewind()
 	for im.app.Ctx.Err() == nil {
-		switch l, more := im.nextRow(); {
+		switch l, more := im.nextRow(false); {
 		case !more || l.readErr != nil:
 			return l.readErr
 		case l.parseErr != nil:
