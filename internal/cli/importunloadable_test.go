@@ -5,7 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -98,6 +100,50 @@ func TestImportFoldsEventsOntoTheirStreams(t *testing.T) {
 		f.expectNoWarning(registered("bob/1", active), "", 1)
 		const deletion = `{"specversion":"1.0","source":"s","id":"bob/2","subject":"bob","type":"gesta.deleted"}` + "\n"
 		f.run(deletion+registered("bob/3", noEmail), "", 2, "line 2 ", "inactive")
+	})
+}
+
+func TestImportChecksWhatTypesCannotExpress(t *testing.T) {
+	onImportFixture(t, func(f *importFixture) {
+		type visit struct {
+			At    time.Time `json:"at"`
+			Count int       `json:"count"`
+			Note  any       `json:"note,omitempty"`
+		}
+		var folds atomic.Int64
+		f.start(f.node, "1", openTopic, &client.Entity[member, member, visit]{
+			Kind:     "member",
+			Commands: client.Commands[member]{"Register": {}},
+			Events:   client.Events[visit]{"Registered": {0: {}}},
+			Decide: func(member, member, *client.About) (client.Decision[visit], error) {
+				return client.Decision[visit]{}, nil
+			},
+			Fold: func(s member, _ visit) member {
+				folds.Add(1)
+				return s
+			},
+		})
+		f.run("id,at\nann,2024-03-15 10:00:00\n", asEvents, 2, "member/ann")
+		f.run("id,count\nann,2.0\n", asEvents, 2, "member/ann")
+		f.expectNoWarning("id,at,count\nann,2024-03-15 10:00:00+01,2\n", asEvents, 1)
+		if folds.Load() != 0 {
+			f.Errorf("the handler has folded %d events, want none for data that fits its type", folds.Load())
+		}
+
+		const lines = 4000
+		var notes strings.Builder
+		for i := range lines {
+			notes.WriteString(registered(fmt.Sprint(i, "/1"), `{"note":1}`))
+		}
+		f.run(notes.String()+registered("last/1", `{"count":"x"}`), "", 2, "member/last")
+		if n := folds.Load(); n < 500 || n > lines/2 {
+			f.Errorf("the handler has folded %d of %d events, want only the first ones", n, lines)
+		}
+
+		// After a failure, the type is never trusted.
+		const localTime = `{"at":"2024-03-15T10:00:00"}`
+		input := registered("first/1", localTime) + strings.ReplaceAll(notes.String(), "/1", "/2") + registered("last/1", localTime)
+		f.expectTotals(input, "--on-error skip", lines+2, 0, 0, "member/first", "member/last")
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 )
 
 // An import asks whether the attached builds could load its events before it appends them. A declared type cannot decide
-// that, because a build may read more than it writes: Python reads a time without an offset. The type only selects the
-// events that a handler must fold.
+// that. A build may read more than it declares, as Go reads null for a string, or less, because it has validators. The
+// type only selects the events that a handler must fold.
 
 // proposalTimeout limits the time for which the folds of one proposal wait behind commands.
 const proposalTimeout = time.Minute
@@ -23,24 +23,31 @@ const proposalTimeout = time.Minute
 type EventSelector struct {
 	started    []*profile
 	migrations func() Migrations
+	trusted    []string
 }
 
-// EventSelector returns the selector for a kind, or nil if no started build is attached to any node.
-func (d *Dispatcher) EventSelector(kind string) *EventSelector {
+// EventSelector returns the selector for a kind, or nil if no started build is attached to any node. For the event types
+// in trusted, it selects only the data that the declared type rejects.
+func (d *Dispatcher) EventSelector(kind string, trusted []string) *EventSelector {
 	profiles := slices.Clone(d.core.directory.fleet(kind).profiles)
 	started := slices.DeleteFunc(profiles, func(p *profile) bool { return !p.Started })
 	if len(started) == 0 {
 		return nil
 	}
-	return &EventSelector{started, d.cfg.Migrations}
+	return &EventSelector{started, d.cfg.Migrations, trusted}
 }
 
 // Selects reports whether a started build declares the type and version of an encoded event, directly or through a
-// migration, and that migration or the declared type rejects the data.
+// migration, and may be unable to read its data.
 func (s *EventSelector) Selects(key string, encoded []byte) bool {
+	_, typ, _ := eventwire.ViewEvent(encoded) // migrate reports the error
+	isTrusted := slices.Contains(s.trusted, string(typ))
 	for _, p := range s.started {
 		migrated, err := s.migrate(p, key, encoded)
-		if err != nil || p.rejectsEvent(migrated) {
+		if err != nil {
+			return true
+		}
+		if fit, isDoubtful := p.eventFit(migrated); fit == declared.Rejects || isDoubtful && !isTrusted {
 			return true
 		}
 	}
@@ -63,19 +70,23 @@ func (s *EventSelector) migrate(p *profile, key string, encoded []byte) ([]byte,
 	return v.Event, err
 }
 
-// rejectsEvent reports whether the build declares a type for an encoded event, and that type rejects the data.
-func (p *profile) rejectsEvent(encoded []byte) bool {
-	if p.Types == nil {
-		return false
-	}
+// eventFit checks an encoded event against its declared type. An event that the build does not declare fits.
+func (p *profile) eventFit(encoded []byte) (fit declared.Fit, isDoubtful bool) {
 	_, name, _ := eventwire.ViewEvent(encoded) // a malformed event has no name, and so no type
 	version, contentType, data := eventwire.ViewPayload(encoded)
-	t := p.Types.Events[string(name)][version]
-	hasJSON := isJSON(string(contentType))
-	if !hasJSON && !t.IsMessage() {
-		return !t.IsOpaque()
+	var t *declared.Type
+	if p.Types != nil {
+		t = p.Types.Events[string(name)][version]
 	}
-	return payloadFit(t, hasJSON, data) == declared.Rejects
+	switch {
+	case t == nil:
+		return declared.Fits, slices.Contains(p.Events[string(name)].Versions, version)
+	case !isJSON(string(contentType)):
+		return t.CheckProtobuf(data), !t.IsMessage()
+	case len(data) == 0:
+		return t.CheckWithDoubt([]byte("{}"))
+	}
+	return t.CheckWithDoubt(data)
 }
 
 // BuildID identifies the processes of a kind that have the same declaration and build version.

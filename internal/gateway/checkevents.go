@@ -42,7 +42,7 @@ func (h handlersServer) CheckEvents(ctx context.Context, q *gestav1.CheckEventsR
 	if err := h.entities.appender.check(admin.CallerOf(ctx), probe); err != nil {
 		return nil, err
 	}
-	selector := h.router.dispatcher.EventSelector(q.Kind)
+	selector := h.router.dispatcher.EventSelector(q.Kind, q.TrustedTypes)
 	r := &gestav1.CheckEventsResponse{HasStartedBuild: selector != nil}
 	if selector == nil {
 		return r, nil

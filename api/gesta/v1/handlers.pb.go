@@ -916,7 +916,10 @@ type CheckEventsRequest struct {
 	// The events. Those that an append would reject as malformed are ignored.
 	Events []*ProposedEvent `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
 	// Return the selected events without having a handler fold them.
-	TypesOnly     bool `protobuf:"varint,3,opt,name=types_only,json=typesOnly,proto3" json:"types_only,omitempty"`
+	TypesOnly bool `protobuf:"varint,3,opt,name=types_only,json=typesOnly,proto3" json:"types_only,omitempty"`
+	// The event types for which only rejected data is selected, and not data that the declared type cannot fully check,
+	// such as a time without an offset or a value that has a validator.
+	TrustedTypes  []string `protobuf:"bytes,4,rep,name=trusted_types,json=trustedTypes,proto3" json:"trusted_types,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -970,6 +973,13 @@ func (x *CheckEventsRequest) GetTypesOnly() bool {
 		return x.TypesOnly
 	}
 	return false
+}
+
+func (x *CheckEventsRequest) GetTrustedTypes() []string {
+	if x != nil {
+		return x.TrustedTypes
+	}
+	return nil
 }
 
 // ProposedEvent is an event that has not been appended.
@@ -1212,12 +1222,13 @@ const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12'\n" +
-	"\x0fmigration_error\x18\x04 \x01(\tR\x0emigrationError\"x\n" +
+	"\x0fmigration_error\x18\x04 \x01(\tR\x0emigrationError\"\x9d\x01\n" +
 	"\x12CheckEventsRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12/\n" +
 	"\x06events\x18\x02 \x03(\v2\x17.gesta.v1.ProposedEventR\x06events\x12\x1d\n" +
 	"\n" +
-	"types_only\x18\x03 \x01(\bR\ttypesOnly\"7\n" +
+	"types_only\x18\x03 \x01(\bR\ttypesOnly\x12#\n" +
+	"\rtrusted_types\x18\x04 \x03(\tR\ftrustedTypes\"7\n" +
 	"\rProposedEvent\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05event\x18\x02 \x01(\fR\x05event\"u\n" +

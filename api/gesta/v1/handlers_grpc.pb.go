@@ -42,9 +42,9 @@ type HandlersClient interface {
 	// with `gone` if it is deleted, and with `trimmed` if the build would need events that have been deleted.
 	Load(ctx context.Context, in *LoadRequest, opts ...grpc.CallOption) (*LoadResponse, error)
 	// CheckEvents reports which events would make their entities unloadable if they were appended. It selects the events
-	// that the declared type of a started build rejects after migrations, and has the attached builds fold those after
-	// the stored streams. It writes nothing. It requires `read` and `append` on the kind, and fails with `forbidden` if
-	// the topic has `writers: handler`.
+	// that the declared type of a started build rejects or cannot fully check, after migrations, and has the attached
+	// builds fold those after the stored streams. It writes nothing. It requires `read` and `append` on the kind, and
+	// fails with `forbidden` if the topic has `writers: handler`.
 	CheckEvents(ctx context.Context, in *CheckEventsRequest, opts ...grpc.CallOption) (*CheckEventsResponse, error)
 }
 
@@ -113,9 +113,9 @@ type HandlersServer interface {
 	// with `gone` if it is deleted, and with `trimmed` if the build would need events that have been deleted.
 	Load(context.Context, *LoadRequest) (*LoadResponse, error)
 	// CheckEvents reports which events would make their entities unloadable if they were appended. It selects the events
-	// that the declared type of a started build rejects after migrations, and has the attached builds fold those after
-	// the stored streams. It writes nothing. It requires `read` and `append` on the kind, and fails with `forbidden` if
-	// the topic has `writers: handler`.
+	// that the declared type of a started build rejects or cannot fully check, after migrations, and has the attached
+	// builds fold those after the stored streams. It writes nothing. It requires `read` and `append` on the kind, and
+	// fails with `forbidden` if the topic has `writers: handler`.
 	CheckEvents(context.Context, *CheckEventsRequest) (*CheckEventsResponse, error)
 	mustEmbedUnimplementedHandlersServer()
 }

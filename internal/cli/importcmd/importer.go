@@ -40,8 +40,9 @@ type importer struct {
 	hadEvents      bool // the topic had events, possibly outside the deduplication window
 	createsTopic   bool // the topic did not exist, and its creation is still to be reported; used by collect
 
-	unchecked       atomic.Bool // the handlers are not asked whether they can load the events
-	hasStartedBuild atomic.Bool // according to the latest check
+	unchecked       atomic.Bool    // the handlers are not asked whether they can load the events
+	hasStartedBuild atomic.Bool    // according to the latest check
+	foldsByType     map[string]int // the selected lines that were folded, or a negative number after a failure; guarded by mu
 
 	sendsCommands    bool
 	commandTimeout   time.Duration // how long a command is retried
@@ -151,6 +152,7 @@ func (im *importer) appendEvents() {
 	im.window, im.sent = newWindow(maxInFlight), make(chan sentLine, maxInFlight)
 	im.batches, im.lookups = make(chan *batch, batchesAhead), make(chan struct{}, lookahead)
 	im.streams = newStreamCache(im.server, im.topic)
+	im.foldsByType = map[string]int{}
 	im.counts = newTally(tallyMemory)
 	defer im.counts.close()
 	im.span = command.NewImportRecorder(im.server, im.topic)

@@ -32,6 +32,7 @@ type parsedLine struct {
 	lookup       chan lookupResult // receives the lookup result; nil if there is no lookup
 
 	isExported         bool   // the line comes from gesta export
+	isSelected         bool   // its declared type cannot decide whether a build reads the event
 	foldFailure        string // why no attached build can fold the event, if that was found
 	isFailureConfirmed bool   // the event was folded directly after the events that precede it
 }

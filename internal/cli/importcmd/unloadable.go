@@ -1,6 +1,7 @@
 package importcmd
 
 import (
+	"math"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -13,9 +14,14 @@ import (
 // An event that no attached build can fold makes every later command of its entity fail. The import finds such a line in
 // three steps, and a valid file needs only the first:
 //
-//  1. checkTypes runs ahead of the appends. It selects the lines that a build's declared type rejects.
+//  1. checkTypes runs ahead of the appends. It selects the lines that a build's declared type rejects or cannot fully check.
 //  2. foldSelected waits until the earlier batches are stored, and has the handlers fold the streams of those lines.
 //  3. refuseUnloadable confirms a failure once the earlier lines of its stream are stored too.
+
+// trustThreshold is the number of selected lines of an event type that the handlers must fold, without a failure, before
+// the import relies on the declared type alone. Suppose that every row has a time without an offset. A Go build fails on
+// the first, but a Python build would have to fold the whole file, which takes several times as long as the import.
+const trustThreshold = 500
 
 // checkTypes returns the indexes of the lines that a handler must fold.
 func (im *importer) checkTypes(lines []parsedLine) (map[int]string, error) {
@@ -43,6 +49,7 @@ func (im *importer) foldSelected(b *batch) error {
 	}
 	isSelected, linesByKey := map[string]bool{}, map[string]int{}
 	for i := range b.selected {
+		b.lines[i].isSelected = true
 		isSelected[b.lines[i].key] = true
 	}
 	for i := range b.lines {
@@ -70,6 +77,9 @@ func (im *importer) refuseUnloadable(l *parsedLine) error {
 		}
 		l.foldFailure = failures[0]
 	}
+	if l.isSelected {
+		im.countFold(l)
+	}
 	if l.foldFailure == "" {
 		return nil
 	}
@@ -86,6 +96,28 @@ func (im *importer) refuseUnloadable(l *parsedLine) error {
 		remedy, "if you will deploy a build that reads the event, pass --unchecked")
 }
 
+// countFold records the confirmed result of a selected line.
+func (im *importer) countFold(l *parsedLine) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	if l.foldFailure != "" {
+		im.foldsByType[l.event.Type] = math.MinInt
+	}
+	im.foldsByType[l.event.Type]++
+}
+
+// trustedTypes returns the event types that have reached trustThreshold.
+func (im *importer) trustedTypes() (types []string) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	for typ, folds := range im.foldsByType {
+		if folds >= trustThreshold {
+			types = append(types, typ)
+		}
+	}
+	return types
+}
+
 // checkEvents calls Handlers.CheckEvents with some of the lines, and returns the failures by the index of their line.
 func (im *importer) checkEvents(lines []parsedLine, typesOnly bool, include func(*parsedLine) bool) (map[int]string, error) {
 	if im.unchecked.Load() {
@@ -96,7 +128,10 @@ func (im *importer) checkEvents(lines []parsedLine, typesOnly bool, include func
 		size += lines[i].size()
 	}
 	encoded, messages := make([]byte, 0, size), make([]gestav1.ProposedEvent, len(lines))
-	q := &gestav1.CheckEventsRequest{Kind: im.topic, TypesOnly: typesOnly, Events: make([]*gestav1.ProposedEvent, 0, len(lines))}
+	q := &gestav1.CheckEventsRequest{
+		Kind: im.topic, Events: make([]*gestav1.ProposedEvent, 0, len(lines)),
+		TypesOnly: typesOnly, TrustedTypes: im.trustedTypes(),
+	}
 	indexes := make([]int, 0, len(lines))
 	for i := range lines {
 		l := &lines[i]

@@ -28,6 +28,14 @@ func (t *Type) Check(data []byte) Fit {
 	return c.document(t, data)
 }
 
+// CheckWithDoubt is like Check. It also reports whether a build may be unable to decode a document that fits, because the
+// type does not express all that the build requires of one of its values.
+func (t *Type) CheckWithDoubt(data []byte) (fit Fit, isDoubtful bool) {
+	c := checker{seeksDoubt: true}
+	fit = c.document(t, data)
+	return fit, c.isDoubtful || t.IsOpaque()
+}
+
 // Undeclared returns the sorted paths of the first fields in a JSON document that the type does not list, even if it
 // keeps them or reads them under another name, which expressions do not. The key of a map appears as *.
 func (t *Type) Undeclared(data []byte) []string {
@@ -43,6 +51,8 @@ type checker struct {
 	depth      int
 	collects   bool // it collects undeclared, and therefore continues after a rejection
 	undeclared []string
+	seeksDoubt bool // it sets isDoubtful
+	isDoubtful bool
 }
 
 func (c *checker) document(t *Type, data []byte) Fit {
@@ -79,6 +89,9 @@ func (c *checker) value(t *Type, value []byte, path string) Fit {
 			fit = c.object(v, value, path)
 		default:
 			fit = c.array(v, value, path)
+		}
+		if c.seeksDoubt && v.leavesDoubt(value, class) {
+			c.isDoubtful = true
 		}
 		if fit == Fits {
 			return Fits

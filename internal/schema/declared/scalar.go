@@ -93,6 +93,23 @@ func (v *Variant) acceptsScalar(value []byte, class Class) bool {
 	return !v.bounds.isBounded() || v.bounds.contains(parseNumber(value))
 }
 
+// leavesDoubt reports whether a build may reject a value that belongs to the variant.
+func (v *Variant) leavesDoubt(value []byte, class Class) bool {
+	switch {
+	case v.Class == Opaque, v.Refined:
+		return true
+	case v.Class == Integer && class == Integer:
+		return bytes.ContainsAny(value, ".eE") // Go does not read 2.0 as an int
+	case class == String && v.Format == DateTime:
+		_, err := time.Parse(time.RFC3339, string(unquote(value)))
+		return err != nil // Python reads 2024-03-15T10:00:00, but Go and Java need an offset
+	}
+	return class == String && !slices.Contains(checkedFormats, v.Format)
+}
+
+// checkedFormats lists the formats whose syntax hasFormat checks.
+var checkedFormats = []string{"", Decimal, Int64, Uint64, "uuid", DateTime, "date"}
+
 // includes reports whether every value of another class belongs to c.
 func (c Class) includes(other Class) bool { return c == other || (c == Number && other == Integer) }
 

@@ -158,14 +158,16 @@ class UnreadableEvent(_message.Message):
     def __init__(self, type: _Optional[str] = ..., version: _Optional[int] = ..., revision: _Optional[int] = ..., migration_error: _Optional[str] = ...) -> None: ...
 
 class CheckEventsRequest(_message.Message):
-    __slots__ = ("kind", "events", "types_only")
+    __slots__ = ("kind", "events", "types_only", "trusted_types")
     KIND_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     TYPES_ONLY_FIELD_NUMBER: _ClassVar[int]
+    TRUSTED_TYPES_FIELD_NUMBER: _ClassVar[int]
     kind: str
     events: _containers.RepeatedCompositeFieldContainer[ProposedEvent]
     types_only: bool
-    def __init__(self, kind: _Optional[str] = ..., events: _Optional[_Iterable[_Union[ProposedEvent, _Mapping]]] = ..., types_only: bool = ...) -> None: ...
+    trusted_types: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, kind: _Optional[str] = ..., events: _Optional[_Iterable[_Union[ProposedEvent, _Mapping]]] = ..., types_only: bool = ..., trusted_types: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ProposedEvent(_message.Message):
     __slots__ = ("key", "event")
