@@ -185,11 +185,15 @@ func (im *importer) explainCommandError(err error) error {
 	if i < 0 {
 		return command.WithHint(err, "the file has no column "+name+"; --names renames the columns")
 	}
-	typ := im.rows.table.Columns[i].Type
-	remedy := fmt.Sprintf("column %s is read as a %s; if the command expects text, pass %s", name, typ, display.FlagWord("--column", name+"=text"))
-	if typ == tabular.Text {
-		remedy = fmt.Sprintf("column %s is read as text; if the command expects a boolean, a number or a date, pass that type, as in %s",
-			name, display.FlagWord("--column", name+"=boolean"))
+	column := im.rows.table.Columns[i]
+	likely := tabular.Text
+	if column.Example == "t" || column.Example == "f" { // as PostgreSQL exports a boolean
+		likely = tabular.Boolean
 	}
+	if column.Type == likely {
+		return err
+	}
+	flag := display.FlagWord("--column", name+"="+string(likely))
+	remedy := fmt.Sprintf("column %s has the type %s; if the command expects the type %s, pass %s", name, column.Type, likely, flag)
 	return command.WithHint(err, remedy, "otherwise, fix the row or pass --on-error skip")
 }
