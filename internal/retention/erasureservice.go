@@ -34,9 +34,6 @@ type TopicInfo struct {
 	Reads *event.SnapshotSelector
 }
 
-// ViewProgress is what package view reports for receipts.
-type ViewProgress = receipt.ViewProgress
-
 // ErasureOptions configures the Erasures service.
 type ErasureOptions struct {
 	// Topic looks up a topic.

@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
@@ -140,10 +140,10 @@ func (s *Store) CurrentCatalog() *tables.Catalog {
 }
 
 // Erased reports which removals this node's files reflect.
-func (s *Store) Erased() (all []retention.ViewProgress) {
+func (s *Store) Erased() (all []receipt.ViewProgress) {
 	s.tables.Inspect(func() {
 		if !s.dir.IsClean() {
-			all = append(all, retention.ViewProgress{})
+			all = append(all, receipt.ViewProgress{})
 		}
 		all = append(all, s.tables.Erased()...)
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -79,7 +79,7 @@ func loadDueErasures(o *Options, f *dbfile.File) *dueErasures {
 
 // waitFor reports whether a receipt may be waiting because of an entry of Set.Erased. That is assumed if the
 // erasures have been unreadable for readerTimeout.
-func (d *dueErasures) waitFor(ctx context.Context, p retention.ViewProgress) bool {
+func (d *dueErasures) waitFor(ctx context.Context, p receipt.ViewProgress) bool {
 	if p.Topic == "" {
 		return slices.ContainsFunc(d.o.Router.Shards(), func(shard uint32) bool {
 			s := d.update(ctx, shard)

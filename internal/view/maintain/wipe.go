@@ -9,7 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/internal/view/tables"
@@ -67,7 +67,7 @@ func (w *wiper) run(ctx context.Context) {
 func (w *wiper) findErasures(ctx context.Context) (due []*tables.Table) {
 	unwiped, uncleared := w.writer.Unwiped()
 	clear(w.erasures.updated)
-	delaysReceipt := func(p retention.ViewProgress) bool { return w.erasures.waitFor(ctx, p) }
+	delaysReceipt := func(p receipt.ViewProgress) bool { return w.erasures.waitFor(ctx, p) }
 	w.erasureWaits.Store(slices.ContainsFunc(unwiped, delaysReceipt))
 	for t, lanes := range uncleared {
 		if slices.ContainsFunc(lanes, delaysReceipt) {

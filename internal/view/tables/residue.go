@@ -3,7 +3,7 @@ package tables
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/indexes"
 )
@@ -68,8 +68,8 @@ func (w *Writer) EndWipe(scope *Wipe) error {
 
 // Unwiped returns those entries of Erased that a wipe would advance. uncleared has, by table, those that also need
 // ClearSearch first.
-func (w *Writer) Unwiped() (unwiped []retention.ViewProgress, uncleared map[*Table][]retention.ViewProgress) {
-	uncleared = map[*Table][]retention.ViewProgress{}
+func (w *Writer) Unwiped() (unwiped []receipt.ViewProgress, uncleared map[*Table][]receipt.ViewProgress) {
+	uncleared = map[*Table][]receipt.ViewProgress{}
 	w.set.Inspect(func() {
 		unwiped = slices.Clone(w.dropped)
 		for _, t := range w.set.all {
@@ -116,7 +116,7 @@ func (w *Writer) ClearSearch(t *Table) error {
 }
 
 // Erased reports which removals the open file reflects. The caller holds the read lock.
-func (s *Set) Erased() (all []retention.ViewProgress) {
+func (s *Set) Erased() (all []receipt.ViewProgress) {
 	if s.writer != nil {
 		all = append(all, s.writer.dropped...)
 	}
@@ -138,12 +138,12 @@ func (t *Table) clearedUpTo(shard uint32) uint64 {
 
 // erased reports which removals the table's pages reflect. view is empty if the table has been dropped. The caller holds
 // the read lock.
-func (t *Table) erased(view string) (all []retention.ViewProgress) {
+func (t *Table) erased(view string) (all []receipt.ViewProgress) {
 	for shard, l := range t.Lanes {
 		if !l.started {
 			continue
 		}
-		progress := retention.ViewProgress{View: view, Topic: t.Plan.Topic, Shard: shard, FromEvents: !t.Plan.WithState}
+		progress := receipt.ViewProgress{View: view, Topic: t.Plan.Topic, Shard: shard, FromEvents: !t.Plan.WithState}
 		progress.History = t.progress.Cursors[shard].History
 		// The removals of another history are unrelated. A recovery reuses entry indexes, so a table that has wiped
 		// removal 90 of the old log would confirm a new erasure at 80.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -58,11 +58,11 @@ func (w *Writer) loadWipe(db *dbfile.Conn, all []*Table) {
 		w.savedWipe = nil
 	}
 	newest := map[uint32]wipedLane{}
-	unknown := retention.ViewProgress{AnyTopicUpTo: map[uint32]uint64{}}
+	unknown := receipt.ViewProgress{AnyTopicUpTo: map[uint32]uint64{}}
 	// Any of these tables may have been dropped since, with its pages still in the write-ahead log. Its topic must stay
 	// reported until the next wipe, although Load has found no table of it.
 	for _, l := range w.savedWipe {
-		progress := retention.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo, History: l.History}
+		progress := receipt.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo, History: l.History}
 		w.dropped = append(w.dropped, progress)
 		if l.newestRemoval() > newest[l.Shard].newestRemoval() {
 			newest[l.Shard] = l

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/receipt"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -28,7 +28,7 @@ type Writer struct {
 	// The set's lock guards the remaining fields. residue is set while deleted data may remain in the file, and dropped
 	// has the last progress of the dropped tables whose data may.
 	residue bool
-	dropped []retention.ViewProgress
+	dropped []receipt.ViewProgress
 	// discarded lists the hidden tables that remain to be dropped. They receive no deletions, so no wipe completes
 	// meanwhile.
 	discarded []*hiddenTable
