@@ -36,6 +36,23 @@ func TestPackageMap(t *testing.T) {
 	}
 }
 
+// TestMapNamesExistingFiles checks the paths in ARCHITECTURE.md, which are under internal/ unless they start with /.
+func TestMapNamesExistingFiles(t *testing.T) {
+	text, err := os.ReadFile("../../ARCHITECTURE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, match := range regexp.MustCompile("`(/?)(\\w+/[\\w/]+\\.go)`").FindAllStringSubmatch(string(text), -1) {
+		dir := "../../internal/"
+		if match[1] == "/" {
+			dir = "../../"
+		}
+		if _, err := os.Stat(dir + match[2]); err != nil {
+			t.Errorf("ARCHITECTURE.md names %s: %v", match[0], err)
+		}
+	}
+}
+
 func TestPointsUp(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
