@@ -43,7 +43,7 @@ type Erasure struct {
 
 // ErasureHolder identifies a place that may still have a copy of erased events.
 type ErasureHolder struct {
-	// Kind is node, removed_node, subscription, or source (for a derived topic).
+	// Kind is the kind of place, such as node, backup or subscription. The reference on erasure lists all kinds.
 	Kind   string `json:"kind"`
 	Name   string `json:"name"`
 	Reason string `json:"reason"`

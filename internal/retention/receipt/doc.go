@@ -18,7 +18,8 @@
 //  3. Collect the facts in collectCluster in ../facts.go. If another feature has them, add a callback to
 //     retention.ErasureOptions, implement it in ../holders, and connect it in internal/node/retention.go.
 //  4. Add rows to the table in receipt_test.go. A test fails until the table has the kind.
-//  5. Describe it at ErasureHolder in api/gesta/v1/erasures.proto, and under "Receipts" in the reference.
+//  5. Decide in addDeletions in ../ownership/receipt.go whether an owner's receipt repeats it for earlier deletions.
+//  6. Describe it at ErasureHolder in api/gesta/v1/erasures.proto, and under "Receipts" in the reference.
 //
 // A place that reads the log and applies tombstones needs no new function: report it as a [Reader].
 //

@@ -13,8 +13,10 @@ import (
 // rollback. A release drops the fields of progress that it does not know, so a missing field identifies such a table.
 
 // rebuildReasons lists why the rows of an earlier release may be wrong. Such a table serves, with a warning, until a
-// new one has been built. A future correction adds a row that looks only at the view's definition, and not at its rows
-// or the log.
+// new one has been built.
+//
+// A future correction adds a flag to progress, which newTable sets. Its row tests that flag and the view's definition,
+// and never the rows or the log. Without the flag, the new table would match too, and be rebuilt forever.
 var rebuildReasons = []struct {
 	applies func(*Table) bool
 	// supersedes also marks the serving table as Definition.Superseded. Such rows come first.
