@@ -201,7 +201,7 @@ func TestImportCommandsResumes(t *testing.T) {
 		defer out.Close()
 		ctx, interrupt := context.WithCancel(f.Context())
 		defer interrupt()
-		exited := make(chan int)
+		exited := make(chan int, 1)
 		go func() { exited <- Run(ctx, f.args(asCommands), testEnvironment(f.T, in, io.Discard, io.Discard)) }()
 		write := func(lines []string) { f.must(io.WriteString(out, strings.Join(lines, ""))) }
 		awaitEvents := func(n uint64) {
