@@ -68,8 +68,9 @@ endif
 # docs/decisions/0035-build-optimizations.md explains the flags.
 PROFILED  := release bench bench-compare bench-growth bench-import bench-console
 OPTIMIZED := $(PROFILED) pgo test-release deploy release-test
-INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... \
-  $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard))
+INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... modernc.org/... \
+  $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard \
+  view/sqlite view/pages))
 QUICK_FLAGS := '-gcflags=all=-dwarf=false -l' $(INLINED:%=-gcflags=%=-dwarf=false) \
   '-gcflags=github.com/goccy/go-json/...=-dwarf=false -l -N' '-toolexec=env GOGC=400 GOMEMLIMIT=$(TOOL_MEMORY)'
 PGO ?= $(if $(filter $(PROFILED),$(MAKECMDGOALS)),auto,off)
