@@ -102,7 +102,7 @@ BUF_VERSION := 1.57.2
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare bench-growth pgo mutate fuzz soak-hostile clean
-.PHONY: packages bench-init bench-restart bench-import test-core test-system test-system-long soak-system
+.PHONY: packages bench-init bench-restart bench-import bench-aggregates test-core test-system test-system-long soak-system
 .NOTPARALLEL:
 
 ##@ Every day
@@ -330,6 +330,10 @@ bench-restart: build ## measure a restart under gesta dev, with and without --re
 bench-import: build ## measure gesta import with --command and with its check of events (ARGS='-rounds N -rows N -events N')
 	go build -o bin/bench/ ./bench/importbench
 	@bin/bench/importbench $(ARGS)
+
+bench-aggregates: build ## compare the CPU time of aggregate queries with PostgreSQL's (ARGS='-pagila FILE -base BINARY -large')
+	go build -o bin/bench/ ./bench/aggregatebench
+	@bin/bench/aggregatebench $(ARGS)
 
 bench-console: build ## measure the console's time to the first rows, and its heap during a live tail (ARGS='--events N --seconds N')
 	tools/console bench $(ARGS)

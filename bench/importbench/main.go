@@ -24,6 +24,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gesta-db/gesta/bench/rounds"
 	"github.com/gesta-db/gesta/client"
 )
 
@@ -140,10 +141,10 @@ func (b *bench) measure(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("| Workload | Median | Relative to baseline |\n|---|--:|---|")
-	fmt.Printf("| import with `--command` | %s /s | %s × %d callers |\n", summarize(commands.rates, 0), summarize(commands.ratios, 2), callers)
-	fmt.Printf("| … peak memory for %d rows | %s MiB | |\n", b.rows, summarize(memory, 0))
+	fmt.Printf("| import with `--command` | %s /s | %s × %d callers |\n", rounds.Summarize(commands.rates, 0), rounds.Summarize(commands.ratios, 2), callers)
+	fmt.Printf("| … peak memory for %d rows | %s MiB | |\n", b.rows, rounds.Summarize(memory, 0))
 	fmt.Printf("| … peak memory for %d rows | %.0f MiB | |\n", largeFactor*b.rows, largeMemory)
-	fmt.Printf("| import of valid events | %s /s | %s × `--unchecked` |\n", summarize(events.rates, 0), summarize(events.ratios, 2))
+	fmt.Printf("| import of valid events | %s /s | %s × `--unchecked` |\n", rounds.Summarize(events.rates, 0), rounds.Summarize(events.ratios, 2))
 	return nil
 }
 
@@ -254,12 +255,4 @@ func watchPeakMemory(pid int) (peakMiB float64) {
 		kib, _ := strconv.Atoi(string(match[1])) // it has only digits
 		peakMiB = float64(kib) / 1024
 	}
-}
-
-// summarize formats the median and the range of some values.
-func summarize(values []float64, digits int) string {
-	sorted := slices.Sorted(slices.Values(values))
-	last := len(sorted) - 1
-	median := (sorted[last/2] + sorted[(last+1)/2]) / 2
-	return fmt.Sprintf("%.*f (%.*f … %.*f)", digits, median, digits, sorted[0], digits, sorted[last])
 }

@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/gesta-db/gesta/bench/rounds"
 )
 
 const (
@@ -79,8 +81,8 @@ func run() error {
 		ratios = append(ratios, kept/rebuilt)
 	}
 	fmt.Println("| Restart | CPU time, s | Relative to baseline |\n|---|--:|---|")
-	fmt.Printf("| `gesta dev` | %s | %s × `--refold` |\n", summarize(sampled, 1), summarize(ratios, 3))
-	fmt.Printf("| … with `--refold` | %s | |\n", summarize(refolded, 1))
+	fmt.Printf("| `gesta dev` | %s | %s × `--refold` |\n", rounds.Summarize(sampled, 1), rounds.Summarize(ratios, 3))
+	fmt.Printf("| … with `--refold` | %s | |\n", rounds.Summarize(refolded, 1))
 	return nil
 }
 
@@ -96,12 +98,4 @@ func (c config) dev(flags []string, args ...string) (seconds float64, output str
 	}
 	// The usage of a process includes that of the children for which it has waited.
 	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), string(text), nil
-}
-
-// summarize formats the median and the range of some values.
-func summarize(values []float64, digits int) string {
-	sorted := slices.Sorted(slices.Values(values))
-	last := len(sorted) - 1
-	median := (sorted[last/2] + sorted[(last+1)/2]) / 2
-	return fmt.Sprintf("%.*f (%.*f … %.*f)", digits, median, digits, sorted[0], digits, sorted[last])
 }

@@ -7,7 +7,7 @@ var pagilaLayout = sectionLayout{Pagila, "Reports on Pagila",
 	"[Pagila](https://github.com/devrimgunduz/pagila) is a sample database by Devrim Gündüz and contributors, with about " +
 		"16,000 rentals and as many payments. Both systems have the columns that the reports use, without partitions, and " +
 		"an index on each column that they join. A second Gesta server has an index on every column. One caller repeats " +
-		"each query of `bench/viewbench/reports.go`, and its rate is the inverse of the median latency. PostgreSQL uses " +
+		"each query of `bench/pagila/reports.go`, and its rate is the inverse of the median latency. PostgreSQL uses " +
 		"prepared statements. The three results must be equal.", pagilaRows()}
 
 func pagilaRows() []row {

@@ -1,4 +1,6 @@
-package main
+// Package pagila loads Pagila into Gesta and PostgreSQL, and has the reports that the benchmarks run on it. Pagila is a
+// sample database by Devrim Gündüz and contributors: https://github.com/devrimgunduz/pagila.
+package pagila
 
 import (
 	"compress/gzip"
@@ -17,11 +19,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Pagila is a sample database by Devrim Gündüz and contributors: https://github.com/devrimgunduz/pagila.
-
-// pagilaColumns lists the columns that the reports use. Those without a type are integers. The first is the primary key,
+// usedColumns lists the columns that the reports use. Those without a type are integers. The first is the primary key,
 // except in the tables that link two others.
-var pagilaColumns = map[string]string{
+var usedColumns = map[string]string{
 	"actor":         "actor_id, first_name text, last_name text",
 	"address":       "address_id, city_id",
 	"category":      "category_id, name text",
@@ -36,12 +36,13 @@ var pagilaColumns = map[string]string{
 	"rental":        "rental_id, inventory_id, customer_id, staff_id, rental_date timestamp, return_date timestamp",
 }
 
-// isJoined reports whether the reports join on a column. Those columns always have an index.
-func isJoined(column string) bool {
+// IsJoined reports whether the reports join on a column. Those columns always have an index.
+func IsJoined(column string) bool {
 	return strings.HasSuffix(column, "_id") && column != "store_id" && column != "staff_id"
 }
 
-type pagilaTable struct {
+// Table is a table with its rows.
+type Table struct {
 	name           string
 	columns, types []string
 	rows           [][]string // in the text format of COPY
@@ -51,15 +52,15 @@ const copyNull = `\N`
 
 var copyStart = regexp.MustCompile(`^COPY public\.(\w+?)(?:_p\d+_\d+)? \((.*)\) FROM stdin;$`)
 
-// readPagila reads the COPY statements of a dump, which may be compressed. It merges the partitions of a table.
-func readPagila(path string) (map[string]*pagilaTable, error) {
+// Read reads the COPY statements of a dump, which may be compressed. It merges the partitions of a table.
+func Read(path string) (map[string]*Table, error) {
 	dump, err := readDump(path)
 	if err != nil {
 		return nil, err
 	}
-	tables := map[string]*pagilaTable{}
-	for name, list := range pagilaColumns {
-		t := &pagilaTable{name: name}
+	tables := map[string]*Table{}
+	for name, list := range usedColumns {
+		t := &Table{name: name}
 		for column := range strings.SplitSeq(list, ", ") {
 			words := strings.Fields(column + " integer")
 			t.columns = append(t.columns, words[0])
@@ -67,7 +68,7 @@ func readPagila(path string) (map[string]*pagilaTable, error) {
 		}
 		tables[name] = t
 	}
-	var t *pagilaTable
+	var t *Table
 	var header []string
 	for line := range strings.SplitSeq(string(dump), "\n") {
 		switch m := copyStart.FindStringSubmatch(line); {
@@ -106,7 +107,7 @@ func readDump(path string) ([]byte, error) {
 	return io.ReadAll(plain)
 }
 
-func (t *pagilaTable) addRow(header, fields []string) error {
+func (t *Table) addRow(header, fields []string) error {
 	row := make([]string, len(t.columns))
 	for i, column := range t.columns {
 		at := slices.Index(header, column)
@@ -126,10 +127,9 @@ func (t *pagilaTable) addRow(header, fields []string) error {
 	return nil
 }
 
-func (t *pagilaTable) isLink() bool { return t.columns[0] != t.name+"_id" }
+func (t *Table) isLink() bool { return t.columns[0] != t.name+"_id" }
 
-func (t *pagilaTable) event(i int) client.Append {
-	row := t.rows[i]
+func (t *Table) event(row []string) client.Append {
 	key := row[0]
 	if t.isLink() {
 		key += "-" + row[1]
@@ -144,10 +144,16 @@ func (t *pagilaTable) event(i int) client.Append {
 	return client.Append{Topic: t.name, Key: key, Events: []client.Event{{Type: "Saved", Data: data}}}
 }
 
-// loadView stores the table as a topic and a view, with an index on each column that isIndexed accepts.
-func (t *pagilaTable) loadView(ctx context.Context, d *dataset, isIndexed func(column string) bool) error {
-	if err := d.fill(ctx, len(t.rows), 250, t.event); err != nil {
-		return err
+// LoadView stores the table as a topic and a view, with an index on each column that isIndexed accepts.
+func (t *Table) LoadView(ctx context.Context, c *client.Client, isIndexed func(column string) bool) error {
+	for rows := range slices.Chunk(t.rows, 250) {
+		var commit []client.Append
+		for _, row := range rows {
+			commit = append(commit, t.event(row))
+		}
+		if _, err := c.Commit(ctx, commit); err != nil {
+			return err
+		}
 	}
 	var columns, indexes []string
 	for i, column := range t.columns {
@@ -158,20 +164,21 @@ func (t *pagilaTable) loadView(ctx context.Context, d *dataset, isIndexed func(c
 	}
 	view := fmt.Appendf(nil, "{kind: view, name: %s, topic: %[1]s, columns: {%s}, indexes: [%s]}",
 		t.name, strings.Join(columns, ", "), strings.Join(indexes, ", "))
-	if _, _, err := d.Apply(ctx, []client.Declarations{{Text: view}}); err != nil {
+	if _, _, err := c.Apply(ctx, []client.Declarations{{Text: view}}); err != nil {
 		return err
 	}
-	_, err := d.rows(ctx, 1, "select count(*) from "+t.name) // waits for the build
+	_, err := c.Query(ctx, client.Query{SQL: "select count(*) from " + t.name}) // waits for the build
 	return err
 }
 
-func (t *pagilaTable) loadPostgres(ctx context.Context, conn *pgx.Conn) error {
+// LoadPostgres creates the table, with an index on each column that the reports join.
+func (t *Table) LoadPostgres(ctx context.Context, conn *pgx.Conn) error {
 	var columns, indexes []string
 	for i, column := range t.columns {
 		columns = append(columns, column+" "+t.types[i])
 		if i == 0 && !t.isLink() {
 			columns[i] += " primary key"
-		} else if isJoined(column) {
+		} else if IsJoined(column) {
 			indexes = append(indexes, fmt.Sprintf("create index on %s (%s)", t.name, column))
 		}
 	}
