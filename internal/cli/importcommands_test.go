@@ -285,3 +285,25 @@ func TestImportCommandsWithoutStart(t *testing.T) {
 		f.expectStored(map[string]string{"ann": `{"email":"a","nick":"A"}`, "bob": `{"email":"b"}`})
 	})
 }
+
+func TestImportReportsAnExistingEntityThatNoBuildReads(t *testing.T) {
+	onImportFixture(t, func(f *importFixture) {
+		f.start(f.node, "1", openTopic, memberKind())
+		f.expectTotals("id,email\nann,a\n", "--type Imported --key-from data.id", 1, 0, 0)
+		f.expectTotals("id,email\nann,a\nbob,b\n", asCommands+" --on-error skip --timeout 1m", 1, 0, 1, "member/ann already exists")
+	})
+}
+
+func TestImportCountsARetriedCommandAsNew(t *testing.T) {
+	onImportFixture(t, func(f *importFixture) {
+		kind := memberKind()
+		decide := kind.Decide
+		kind.Decide = func(s, c member, about *client.About) (client.Decision[member], error) {
+			time.Sleep(3 * time.Second) // longer than the first attempt
+			return decide(s, c, about)
+		}
+		f.start(f.node, "1", "", kind)
+		f.expectTotals("id,email\nann,a\n", asCommands, 1, 0, 0)
+		f.expectTotals("id,email\nann,a\n", asCommands, 0, 1, 0)
+	})
+}

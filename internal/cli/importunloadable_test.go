@@ -64,6 +64,15 @@ func TestImportRefusesUnloadableEvents(t *testing.T) {
 	})
 }
 
+func TestImportChecksANewVersionOfARow(t *testing.T) {
+	onImportFixture(t, func(f *importFixture) {
+		f.start(f.node, "1", openTopic, memberKind())
+		const table = "id,email,zip\nbob,b,20095\n"
+		f.expectNoWarning(table, asEvents+" --column zip=text", 1)
+		f.run(table, asEvents+" --on-duplicate import", 2, "member/bob")
+	})
+}
+
 func TestImportChecksOnlyForStartedBuilds(t *testing.T) {
 	onImportFixture(t, func(f *importFixture) {
 		f.expectNoWarning(registered("ann/1", numericZip), "", 1)
@@ -140,8 +149,13 @@ func TestImportChecksWhatTypesCannotExpress(t *testing.T) {
 			f.Errorf("the handler has folded %d of %d events, want only the first ones", n, lines)
 		}
 
-		// After a failure, the type is never trusted.
+		// The type becomes trusted between the fold that finds the failure and the one that confirms it.
 		const localTime = `{"at":"2024-03-15T10:00:00"}`
+		before, _, _ := strings.Cut(notes.String(), registered("600/1", `{"note":1}`))
+		twice := registered("twice/1", `{"note":1}`) + registered("twice/2", localTime)
+		f.run(strings.ReplaceAll(before, "/1", "/3")+twice, "", 2, "member/twice")
+
+		// After a failure, the type is never trusted.
 		input := registered("first/1", localTime) + strings.ReplaceAll(notes.String(), "/1", "/2") + registered("last/1", localTime)
 		f.expectTotals(input, "--on-error skip", lines+2, 0, 0, "member/first", "member/last")
 	})

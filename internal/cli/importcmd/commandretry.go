@@ -19,9 +19,12 @@ const (
 // wait for a build that declares all fields of the command, as an application must during a rollout.
 func (im *importer) execute(c client.Command, timeout time.Duration) (client.Outcome, error) {
 	end := time.Now().Add(timeout)
+	mayHaveExecuted := false
 	for limit := minAttemptTimeout; ; limit = min(2*limit, maxAttemptTimeout) {
 		ctx, cancel := context.WithTimeout(im.inFlightCtx, min(limit, time.Until(end)))
 		outcome, err := im.server.Execute(ctx, c)
+		outcome.Repeated = outcome.Repeated && !mayHaveExecuted // it repeats this import's own attempt
+		mayHaveExecuted = mayHaveExecuted || client.CodeOf(err) == client.CodeUnknownOutcome
 		isRetried := isTransient(err) && im.ctx.Err() == nil
 		if isRetried {
 			<-ctx.Done() // the client fails at once if only a proxy responds
@@ -50,14 +53,18 @@ func (im *importer) noteWait(cause error) {
 	})
 }
 
-// reasonNoFittingBuild is the reason for which the server refuses a command that would lose a field.
-const reasonNoFittingBuild = "no_fitting_build"
+// The reasons for which the server waits for another build.
+const (
+	reasonNoFittingBuild = "no_fitting_build" // the command would lose a field
+	reasonUnreadable     = "unreadable"       // no build reads the entity's events
+)
 
 // isTransient reports whether a request that failed with err may succeed later, with the same application.
 func isTransient(err error) bool {
 	switch client.CodeOf(err) {
 	case client.CodeBusy, client.CodeNoLeader, client.CodeUnavailable, client.CodeUnknownOutcome:
-		return detail(err, "reason") != reasonNoFittingBuild
+		reason := detail(err, "reason")
+		return reason != reasonNoFittingBuild && reason != reasonUnreadable
 	}
 	return false
 }

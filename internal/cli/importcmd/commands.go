@@ -137,7 +137,7 @@ func (im *importer) createEntity(l *parsedLine) (isKnown bool, err error) {
 	c := im.commandFor(l.key, l.event.Data)
 	outcome, err := im.execute(c, im.commandTimeout)
 	switch {
-	case client.CodeOf(err) == client.CodeConflict:
+	case client.CodeOf(err) == client.CodeConflict, detail(err, "reason") == reasonUnreadable: // the entity exists
 		err = im.checkCreatedBy(c)
 		return err == nil, err
 	case err == nil && outcome.Revision == 0:

@@ -324,8 +324,8 @@ func (im *importer) send(l *parsedLine) error {
 	if skip, err := im.skipsDuplicate(l, known); skip || err != nil {
 		return err
 	}
+	id := l.event.ID
 	if known && im.checksRowVersions() {
-		id := l.event.ID
 		if skip, err := im.resolveChangedRow(l); skip || err != nil {
 			return err
 		}
@@ -334,7 +334,7 @@ func (im *importer) send(l *parsedLine) error {
 		}
 	}
 	if !known {
-		if err := im.refuseUnloadable(l); err != nil {
+		if err := im.refuseUnloadable(l, l.event.ID != id); err != nil {
 			return err
 		}
 	}

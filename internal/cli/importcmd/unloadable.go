@@ -27,11 +27,12 @@ const trustThreshold = 500
 func (im *importer) checkTypes(lines []parsedLine) (map[int]string, error) {
 	if !im.hasStartedBuild.Load() {
 		// Most topics have none, so their events are not sent twice.
-		if _, err := im.checkEvents(nil, true, everyLine); err != nil || !im.hasStartedBuild.Load() {
+		_, err := im.checkEvents(&gestav1.CheckEventsRequest{TypesOnly: true}, nil, everyLine)
+		if err != nil || !im.hasStartedBuild.Load() {
 			return nil, err
 		}
 	}
-	return im.checkEvents(lines, true, everyLine)
+	return im.checkEvents(&gestav1.CheckEventsRequest{TypesOnly: true, TrustedTypes: im.trustedTypes()}, lines, everyLine)
 }
 
 func everyLine(*parsedLine) bool { return true }
@@ -55,7 +56,8 @@ func (im *importer) foldSelected(b *batch) error {
 	for i := range b.lines {
 		linesByKey[b.lines[i].key]++
 	}
-	failures, err := im.checkEvents(b.lines, false, func(l *parsedLine) bool { return isSelected[l.key] && !l.isStored() })
+	q := &gestav1.CheckEventsRequest{TrustedTypes: im.trustedTypes()}
+	failures, err := im.checkEvents(q, b.lines, func(l *parsedLine) bool { return isSelected[l.key] && !l.isStored() })
 	for i, message := range failures {
 		l := &b.lines[i]
 		l.foldFailure = message
@@ -65,13 +67,15 @@ func (im *importer) foldSelected(b *batch) error {
 }
 
 // refuseUnloadable returns the error that stops the import at a new line that no attached build can fold.
-func (im *importer) refuseUnloadable(l *parsedLine) error {
-	if l.foldFailure != "" && !l.isFailureConfirmed {
-		// Its stream was folded as a whole, so another line may be the cause.
+// isNewVersion is set for a row that foldSelected has omitted, because another version of it is stored.
+func (im *importer) refuseUnloadable(l *parsedLine, isNewVersion bool) error {
+	isSuspect := l.foldFailure != "" && !l.isFailureConfirmed // its stream was folded as a whole
+	if isSuspect || isNewVersion && l.isSelected {
 		if err := im.window.waitIdle(im.ctx); err != nil {
 			return err
 		}
-		failures, err := im.checkEvents([]parsedLine{*l}, false, everyLine)
+		// No type is trusted here. One that has reached the threshold since foldSelected would hide the failure.
+		failures, err := im.checkEvents(&gestav1.CheckEventsRequest{}, []parsedLine{*l}, everyLine)
 		if err != nil {
 			return err
 		}
@@ -118,8 +122,10 @@ func (im *importer) trustedTypes() (types []string) {
 	return types
 }
 
-// checkEvents calls Handlers.CheckEvents with some of the lines, and returns the failures by the index of their line.
-func (im *importer) checkEvents(lines []parsedLine, typesOnly bool, include func(*parsedLine) bool) (map[int]string, error) {
+// checkEvents adds some of the lines to a request, sends it, and returns the failures by the index of their line.
+func (im *importer) checkEvents(
+	q *gestav1.CheckEventsRequest, lines []parsedLine, include func(*parsedLine) bool,
+) (map[int]string, error) {
 	if im.unchecked.Load() {
 		return nil, nil
 	}
@@ -128,10 +134,7 @@ func (im *importer) checkEvents(lines []parsedLine, typesOnly bool, include func
 		size += lines[i].size()
 	}
 	encoded, messages := make([]byte, 0, size), make([]gestav1.ProposedEvent, len(lines))
-	q := &gestav1.CheckEventsRequest{
-		Kind: im.topic, Events: make([]*gestav1.ProposedEvent, 0, len(lines)),
-		TypesOnly: typesOnly, TrustedTypes: im.trustedTypes(),
-	}
+	q.Kind, q.Events = im.topic, make([]*gestav1.ProposedEvent, 0, len(lines))
 	indexes := make([]int, 0, len(lines))
 	for i := range lines {
 		l := &lines[i]
