@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/apd/v3"
-	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -342,84 +341,3 @@ func toIntegerOrText(r Result, args arguments) {
 
 func (r Result) float(f float64) { lib.Xsqlite3_result_double(r.c.tls, r.p, f) }
 func (r Result) value(v Value)   { lib.Xsqlite3_result_value(r.c.tls, r.p, v.p) }
-
-// The aggregates, which are also window functions.
-const (
-	decimalSumAggregate = iota
-	sumAggregate
-	totalAggregate
-	avgAggregate
-)
-
-var aggregates = [...]string{
-	decimalSumAggregate: "decimal_sum",
-	sumAggregate:        InternalPrefix + "sum",
-	totalAggregate:      InternalPrefix + "total",
-	avgAggregate:        InternalPrefix + "avg",
-}
-
-// decimalSum is the state of an aggregate.
-type decimalSum struct {
-	number
-	count int64
-}
-
-func onSumStep(tls *libc.TLS, ctx uintptr, _ int32, argv uintptr)    { addToSum(tls, ctx, argv, 1) }
-func onSumInverse(tls *libc.TLS, ctx uintptr, _ int32, argv uintptr) { addToSum(tls, ctx, argv, -1) }
-
-func addToSum(tls *libc.TLS, ctx, argv uintptr, sign int64) {
-	c := connOf(tls)
-	v := Value{tls, *at[uintptr](argv)}
-	if v.Kind() == Null {
-		return
-	}
-	term := &c.operands[0]
-	if !term.set(v) {
-		if lib.Xsqlite3_user_data(tls, ctx) == decimalSumAggregate {
-			Result{c, ctx}.fail("decimal_sum: %.40q is not a number", v.Bytes())
-			return
-		}
-		c.nonNumeric = true
-		term.isReal = true
-	}
-	key := lib.Xsqlite3_aggregate_context(tls, ctx, 1)
-	if key == 0 {
-		return // SQLite has recorded that it is out of memory
-	}
-	sum, ok := c.objects[key].(*decimalSum)
-	if !ok {
-		sum = &decimalSum{}
-		c.objects[key] = sum
-	}
-	term.Negative = term.Negative != (sign < 0)
-	_, _ = unrounded.Add(&sum.Decimal, &sum.Decimal, &term.Decimal)
-	sum.isReal = sum.isReal || term.isReal
-	sum.count += sign
-}
-
-func onSumValue(tls *libc.TLS, ctx uintptr) {
-	r := Result{connOf(tls), ctx}
-	sum, ok := r.c.objects[lib.Xsqlite3_aggregate_context(tls, ctx, 0)].(*decimalSum)
-	if !ok {
-		sum = &decimalSum{}
-	}
-	switch aggregate := lib.Xsqlite3_user_data(tls, ctx); {
-	case aggregate == totalAggregate:
-		sum.isReal = true
-		r.computed(&sum.number)
-	case sum.count == 0:
-	case aggregate == decimalSumAggregate:
-		r.Text(sum.digits())
-	case aggregate == sumAggregate:
-		r.computed(&sum.number)
-	default:
-		mean := number{isReal: true}
-		_, _ = divide(&mean.Decimal, &sum.Decimal, apd.New(sum.count, 0))
-		r.computed(&mean)
-	}
-}
-
-func onSumFinal(tls *libc.TLS, ctx uintptr) {
-	onSumValue(tls, ctx)
-	delete(connOf(tls).objects, lib.Xsqlite3_aggregate_context(tls, ctx, 0))
-}

@@ -23,3 +23,23 @@ func BenchmarkScan(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkShortPaths measures the operations of a typical report on 10,000 stored decimals and timestamps.
+func BenchmarkShortPaths(b *testing.B) {
+	c := openQueryConn(b, `create table t as with recursive r(n) as (select 1 union all select n + 1 from r where n < 10000)
+		select printf('%.2f', n * 7919 % 100000 / 100.0) as amount,
+			strftime('%Y-%m-%dT%H:%M:%S.000000000Z', 1767225600 + 3001 * n, 'unixepoch') as placed from r`)
+	for _, scan := range []struct{ name, expression string }{
+		{"sum", `"@sum"(amount)`},
+		{"max", `max(amount collate decimal)`},
+		{"date", `count(date(placed))`},
+		{"strftime", `count(strftime('%Y-%m', placed))`},
+	} {
+		b.Run(scan.name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				column(b, c, "select "+scan.expression+" from t")
+			}
+		})
+	}
+}

@@ -92,8 +92,9 @@ var collations = [...]string{
 	numberOrTextCollation:  NumberOrText,
 }
 
+const functionFlags = lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | lib.SQLITE_INNOCUOUS
+
 func (c *Conn) registerFunctions() (err error) {
-	const flags = lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | lib.SQLITE_INNOCUOUS
 	register := func(name string, create func(name uintptr) int32) {
 		p, free := c.cString(name)
 		defer free()
@@ -101,7 +102,8 @@ func (c *Conn) registerFunctions() (err error) {
 	}
 	for i, f := range functions {
 		register(f.name, func(name uintptr) int32 {
-			return lib.Xsqlite3_create_function_v2(c.tls, c.db, name, f.arity, flags, uintptr(i), callback(onFunction), 0, 0, 0)
+			return lib.Xsqlite3_create_function_v2(c.tls, c.db, name, f.arity, functionFlags, uintptr(i),
+				callback(onFunction), 0, 0, 0)
 		})
 	}
 	for i, collation := range collations {
@@ -111,7 +113,7 @@ func (c *Conn) registerFunctions() (err error) {
 	}
 	for i, aggregate := range aggregates {
 		register(aggregate, func(name uintptr) int32 {
-			return lib.Xsqlite3_create_window_function(c.tls, c.db, name, 1, flags, uintptr(i),
+			return lib.Xsqlite3_create_window_function(c.tls, c.db, name, 1, functionFlags, uintptr(i),
 				callback(onSumStep), callback(onSumFinal), callback(onSumValue), callback(onSumInverse), 0)
 		})
 	}

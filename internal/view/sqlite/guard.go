@@ -35,7 +35,8 @@ type guarded struct {
 // guards has an element for each of quadratic. It is global so that its address is stable.
 var guards [len(quadratic)]guarded
 
-var initGuards = sync.OnceValue(func() error {
+// findBuiltins fills guards and dateBuiltins.
+var findBuiltins = sync.OnceValue(func() error {
 	c, err := Open(Memory)
 	if err != nil {
 		return err
@@ -47,6 +48,11 @@ var initGuards = sync.OnceValue(func() error {
 			return err
 		}
 		guards[i] = guarded{[3]byte{'*', '?', '['}, builtin}
+	}
+	for i, f := range dateFunctions {
+		if dateBuiltins[i], err = c.definitionOf(f.name, f.arity); err != nil {
+			return err
+		}
 	}
 	return nil
 })
@@ -67,9 +73,13 @@ func (c *Conn) definitionOf(name string, arity int) (uintptr, error) {
 	return at[lib.Tsqlite3_context](*(*uintptr)(unsafe.Pointer(&program[i].Fp4))).FpFunc, nil
 }
 
-// guardFunctions replaces the quadratic functions with one that checks the arguments first.
+// guardFunctions replaces the quadratic functions with one that checks the arguments first, and the date functions
+// with one that has a short path.
 func (c *Conn) guardFunctions() error {
-	if err := initGuards(); err != nil {
+	if err := findBuiltins(); err != nil {
+		return err
+	}
+	if err := c.replaceDateFunctions(); err != nil {
 		return err
 	}
 	for i := range guards {
@@ -106,7 +116,6 @@ func onGuardedFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
 	if (Result{c, ctx}).interrupt() {
 		return
 	}
-	context := at[lib.Tsqlite3_context](ctx)
 	definition := at[guarded](lib.Xsqlite3_user_data(tls, ctx)).builtin
 	builtin := at[lib.TFuncDef](definition)
 	work := int64(1)
@@ -120,8 +129,14 @@ func onGuardedFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
 		lib.Xsqlite3_result_error_code(tls, ctx, c.fail(err))
 		return
 	}
-	guard := context.FpFunc
+	callBuiltin(tls, definition, ctx, argc, argv)
+}
+
+// callBuiltin lets SQLite's own function, whose definition is at the given address, answer a call of its replacement.
+func callBuiltin(tls *libc.TLS, definition, ctx uintptr, argc int32, argv uintptr) {
+	context := at[lib.Tsqlite3_context](ctx)
+	replacement := context.FpFunc
 	context.FpFunc = definition // the function reads its options from there
-	callable[func(*libc.TLS, uintptr, int32, uintptr)](builtin.FxSFunc)(tls, ctx, argc, argv)
-	context.FpFunc = guard
+	callable[func(*libc.TLS, uintptr, int32, uintptr)](at[lib.TFuncDef](definition).FxSFunc)(tls, ctx, argc, argv)
+	context.FpFunc = replacement
 }

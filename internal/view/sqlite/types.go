@@ -191,6 +191,14 @@ func Decimal(s string) (string, bool) {
 // compareDecimals is the collation "decimal". Text that is not a number sorts after all numbers unless it is empty, and
 // valid is false.
 func compareDecimals(a, b string) (order int, valid bool) {
+	if order, ok := compareShort(a, b); ok {
+		return order, true
+	}
+	return compareByDigits(a, b)
+}
+
+// compareByDigits implements compareDecimals for any text.
+func compareByDigits(a, b string) (order int, valid bool) {
 	x, okA := parseDecimal(a)
 	y, okB := parseDecimal(b)
 	if !okA || !okB {
