@@ -4,6 +4,7 @@ package starter
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"reflect"
@@ -11,13 +12,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // An application is a running project.
 type application struct {
 	*process
-	url string
+	url  string
+	node string // the address of its node under gesta dev
 }
 
 // startApplication runs a command with the application's port in the variable portVariable, and waits until the
@@ -25,7 +28,7 @@ type application struct {
 func (p *project) startApplication(script, portVariable string, env ...string) *application {
 	p.t.Helper()
 	port := strconv.Itoa(testkit.FreePorts(p.t, 1))
-	app := &application{p.start(script, append(env, portVariable+"="+port)...), "http://127.0.0.1:" + port}
+	app := &application{process: p.start(script, append(env, portVariable+"="+port)...), url: "http://127.0.0.1:" + port}
 	app.await("a response from the application", func() bool {
 		status, _ := app.request("GET", "/tickets", "")
 		return status == http.StatusOK
@@ -36,8 +39,10 @@ func (p *project) startApplication(script, portVariable string, env ...string) *
 // startDev runs the project under the "gesta dev" command that init has printed.
 func (p *project) startDev(portVariable string) *application {
 	p.t.Helper()
-	return p.startApplication(p.devCommand, portVariable,
-		"GESTA_DEV_GRPC="+testkit.FreeAddr(p.t), "GESTA_DEV_HTTP="+testkit.FreeAddr(p.t))
+	node := testkit.FreeAddr(p.t)
+	app := p.startApplication(p.devCommand, portVariable, "GESTA_DEV_GRPC="+node, "GESTA_DEV_HTTP="+testkit.FreeAddr(p.t))
+	app.node = node
+	return app
 }
 
 var httpClient = http.Client{Timeout: testkit.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
@@ -95,6 +100,32 @@ func (a *application) checkRoutes() {
 		a.t.Errorf("the tickets are %s; want %v", body, want)
 	}
 	a.await("a receipt in the output", func() bool { return receipt.MatchString(a.output()) })
+	a.checkErasure()
+}
+
+// checkErasure checks that the consumer accepts a tombstone, which it receives although it selects only sales.
+func (a *application) checkErasure() {
+	a.t.Helper()
+	db, err := client.New(client.Options{Addrs: []string{a.node}, Timeout: testkit.Timeout})
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	defer db.Close()
+	awaitDeliveries := func(want uint64) {
+		a.await(fmt.Sprint(want, " deliveries"), func() bool {
+			lanes, err := db.SubscriptionLanes(a.t.Context(), "receipts")
+			if err == nil && len(lanes) == 1 && lanes[0].Failures > 0 {
+				a.t.Fatalf("the consumer has failed: %s", lanes[0].LastError)
+			}
+			return err == nil && len(lanes) == 1 && lanes[0].Delivered >= want
+		})
+	}
+	a.request("POST", "/tickets/t-9", strings.Replace(sale, "A1", "A9", 1))
+	awaitDeliveries(2)
+	if _, err := db.Erase(a.t.Context(), "ticket", []string{"t-9"}, client.EraseOptions{}); err != nil {
+		a.t.Fatal(err)
+	}
+	awaitDeliveries(3)
 }
 
 // receipt matches what the consumer logs: the idempotency key, and then the seat.

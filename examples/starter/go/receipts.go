@@ -10,6 +10,9 @@ import (
 // sendReceipt reacts to a sale. Side effects, such as sending mail, belong here and not in the entity. If it returns an
 // error, the event is delivered again.
 func sendReceipt(_ context.Context, d *client.Delivery) error {
+	if d.Type != "Sold" { // the tombstone of an erased ticket also arrives
+		return nil
+	}
 	event, err := tickets.ReadEvent(d.Recorded)
 	if err != nil {
 		return err

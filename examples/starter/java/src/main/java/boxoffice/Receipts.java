@@ -22,6 +22,9 @@ class Receipts {
 
     /** Reacts to a sale. If it throws an exception, the event is delivered again. */
     private Verdict sendReceipt(Delivery event) {
+        if (event.isTombstone()) { // the ticket was erased
+            return Verdict.ack();
+        }
         Ticket.Sold sold = event.as(Ticket.Sold.class);
         // An event can arrive twice. Pass this key to your mail service, so that it sends only one receipt.
         LOG.info("receipt {}: seat {} for {}", event.idempotencyKey(), sold.seat(), sold.customer());
