@@ -256,6 +256,7 @@ func TestImportCommandsChecksBeforeSending(t *testing.T) {
 		f.run("id,email,nick\nann,a,\nbob,b,B\n", asCommands+" --on-error skip", 4, `"nick"`)
 		f.run(`{"id":"ann","email":"a","nick":"A"}`, asCommands+" --on-error skip", 4, `"nick"`, "must be a field of the command")
 		f.run("id,email,zip\nann,a,20095\nbob,b,\n", asCommands, 2, "--column zip=text")
+		f.expectTotals("id,email,zip\ncy,c,20095\n", asCommands+" --on-error skip", 0, 0, 1, "--column zip=text")
 		f.run("id,email,active\nann,a,t\n", asCommands, 2, "--column active=boolean")
 		f.run("{\n"+`{"id":"bob","email":"b"}`, asCommands, 2, "line 1")
 		f.expectStored(map[string]string{})

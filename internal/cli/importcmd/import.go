@@ -24,7 +24,7 @@ type ImportCmd struct {
 	Yes         bool   `name:"yes" help:"Confirm --command. Without this flag, the import only reports how many commands it would send, and which subscriptions would receive their events."`
 	IDFrom      string `name:"id-from" placeholder:"data.FIELD" help:"Field of the data or CSV column to use as the ID of events that have none. It must be unique within a stream."`
 	OnDuplicate string `name:"on-duplicate" enum:"stop,skip,import" default:"stop" help:"Action on a line without an ID if an earlier import wrote it from another file or with other options, or if its stream was erased or deleted: stop the import, skip the line, or import it as a new event (default stop)."`
-	OnError     string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop)."`
+	OnError     string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop). With skip, an event that no attached build can load is imported with a warning."`
 	Unchecked   bool   `name:"unchecked" help:"Import events even if no attached build of the entity's handler can load them."`
 	NoCreate    bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 	Preview     bool   `name:"preview" help:"Show the inferred columns and the first events or commands without importing anything. Needs no server."`

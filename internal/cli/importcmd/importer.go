@@ -47,6 +47,7 @@ type importer struct {
 	sendsCommands    bool
 	commandTimeout   time.Duration // how long a command is retried
 	fieldsUndeclared atomic.Bool   // the handler does not declare the fields of the command
+	lastHint         string        // the remedy that was last printed for a skipped line; used by sendCommands
 	waitNotedAt      int           // the number of the line, counting from 1, at which a wait was last reported; guarded by mu
 
 	defaultLimits   limits.Limits // a server's default limits
@@ -486,11 +487,15 @@ func (im *importer) handleBadLine(number int, err error) error {
 		if errors.As(err, new(command.HintedError)) {
 			return err
 		}
-		return command.WithHint(err, "fix the line and run the import again (already imported events are skipped), or pass --on-error skip")
+		return command.WithHint(err, "fix the line and run the import again (already imported lines are skipped), or pass --on-error skip")
 	}
 	im.count(func(t *Totals) { t.Skipped++ })
 	code, message := command.CodeOf(err)
 	im.app.NoteAbove(im.progress, "line %d skipped: %s: %s", number, code, message)
+	if hinted, ok := errors.AsType[command.HintedError](err); ok && im.sendsCommands && hinted.Lines[0] != im.lastHint {
+		im.lastHint = hinted.Lines[0] // a column of the wrong type fails every row
+		im.app.NoteAbove(im.progress, "  %s", im.lastHint)
+	}
 	return nil
 }
 
