@@ -27,4 +27,6 @@ func TestTPCH(t *testing.T) {
 		c.agree(client.Query{SQL: query}, query)
 		c.agree(client.Query{SQL: query, Typed: true}, query)
 	}
+	// Query 19 repeats its join in each branch of an OR, which also compares columns of char(n).
+	c.wantPlan("partkey=?)", queries[18])
 }

@@ -49,7 +49,7 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 			edits = append(edits, r.traceVersions(eq, r.equality(eq, s, f)).edit)
 			continue
 		}
-		edited := r.predicate(term, s).edit
+		edited := s.withSharedJoins(term, r.predicate(term, s))
 		if len(s.sources) > 1 && r.isRareNullTest(term, s) {
 			edited.sql = "unlikely(" + edited.sql + ")"
 		}
@@ -93,12 +93,16 @@ func (f *filter) canConvert(c *column) bool {
 // equality edits x = y. The filter is nil unless it is a conjunct.
 func (r *rewriter) equality(e *ast.BinaryExpr, s *scope, f *filter) value {
 	x, y := r.row(e.X, s), r.row(e.Y, s)
-	if len(x.fields) == 1 && len(y.fields) == 1 {
-		if sql := r.joinColumns(x.fields[0], y.fields[0], f); sql != "" {
-			return value{edit: edit{e.Span, sql}, traits: condition, spreads: x.fields[0].isPadded() || y.fields[0].isPadded()}
-		}
+	if len(x.fields) != 1 || len(y.fields) != 1 {
+		return r.comparison(e, s, "=", x, y)
 	}
-	return r.comparison(e, s, "=", x, y)
+	left, right := x.fields[0], y.fields[0]
+	v := value{edit: edit{e.Span, r.joinColumns(left, right, f)}, traits: condition, spreads: left.isPadded() || right.isPadded()}
+	if v.sql == "" {
+		v = r.comparison(e, s, "=", x, y)
+	}
+	s.recordEquality(e, left.column, right.column, v.sql)
+	return v
 }
 
 // joinColumns returns a condition that equates columns of different types without a scan for each row, or "".

@@ -27,6 +27,8 @@ type scope struct {
 	ranges map[*ast.WindowDef]*rangeOrder
 	// filtering is set while ON or WHERE is edited.
 	filtering bool
+	// equalities has the comparisons of two columns that have been edited; see disjunction.go.
+	equalities map[*ast.BinaryExpr]columnEquality
 }
 
 // inside returns the environment of a subquery in an expression.

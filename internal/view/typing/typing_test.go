@@ -118,6 +118,7 @@ func FuzzRewrite(f *testing.F) {
 		"select a.p from v a left join w c on c.u = a.p and a.key = c.p full join (select ? e) using (e) group by 1 order by a.p",
 		"select count(*) over (x range between ? preceding and 2*.5 following), ? from v window y as (order by -d), x as (y)",
 		"select 1 from v window unused as (order by nullif(length(s)))",
+		"select v.i n from v join w on v.p = w.key and v.p = ? or w.key = v.p where n = w.u and w.p = ? or n = w.u",
 		"explain query plan select exists (select 1 where key in (u, 1, d)), cast(t as date) from main.v;",
 	} {
 		f.Add(sql)

@@ -130,10 +130,12 @@ group by c_name, c_custkey, o_orderkey, o_orderdate, o_totalprice order by o_tot
 
 -- 19. Discounted revenue
 select sum(l_extendedprice * (1 - l_discount)) from lineitem, part
-where p_partkey = l_partkey and l_shipmode in ('AIR', 'AIR REG') and l_shipinstruct = 'DELIVER IN PERSON' and (
-  (p_brand = 'Brand#12' and p_container in ('SM CASE', 'SM BOX') and l_quantity between 1 and 11 and p_size between 1 and 5) or
-  (p_brand = 'Brand#23' and p_container in ('MED BAG', 'MED BOX') and l_quantity between 10 and 20 and p_size between 1 and 10) or
-  (p_brand = 'Brand#45' and p_container in ('LG BOX', 'LG PACK') and l_quantity between 20 and 30 and p_size between 1 and 15));
+where (p_partkey = l_partkey and p_brand = 'Brand#12' and p_container in ('SM CASE', 'SM BOX') and l_quantity between 1 and 11
+    and p_size between 1 and 5 and l_shipmode in ('AIR', 'AIR REG') and l_shipinstruct = 'DELIVER IN PERSON')
+  or (p_partkey = l_partkey and p_brand = 'Brand#23' and p_container in ('MED BAG', 'MED BOX') and l_quantity between 10 and 20
+    and p_size between 1 and 10 and l_shipmode in ('AIR', 'AIR REG') and l_shipinstruct = 'DELIVER IN PERSON')
+  or (p_partkey = l_partkey and p_brand = 'Brand#45' and p_container in ('LG BOX', 'LG PACK') and l_quantity between 20 and 30
+    and p_size between 1 and 15 and l_shipmode in ('AIR', 'AIR REG') and l_shipinstruct = 'DELIVER IN PERSON');
 
 -- 20. Potential promotions
 select s_name, s_address from supplier, nation
