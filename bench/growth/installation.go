@@ -21,7 +21,7 @@ import (
 const (
 	memoryLimit = 448 << 20 // the default
 	// memoryCap is the size that the manual advises for a container.
-	memoryCap = memoryLimit*5/4 + 384<<20
+	memoryCap = memoryLimit*5/4 + 448<<20
 
 	callers        = 4
 	callerInterval = 80 * time.Millisecond

@@ -19,7 +19,7 @@ x-node: &node
     GESTA_PEER_LISTEN: :7090
   restart: unless-stopped
   stop_grace_period: 30s # longer than drain_timeout (15s)
-  mem_reservation: 1g # 1.25 times memory_limit plus 384 MiB; a mem_limit must be at least that
+  mem_reservation: 1g # 1.25 times memory_limit plus 448 MiB; a mem_limit must be at least that
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]

@@ -68,7 +68,7 @@ func serverFields() []Field {
 				"backup uploads. Events are still hidden at once, and --now does not wait. 0s adds no delay. Use the same value on all nodes",
 			Reason: "erased events should leave the disks as early as possible, unless an operator accepts the delay"},
 			func(c *Config) *time.Duration { return &c.EraseEvery }),
-		size(Field{Name: "memory_limit", Default: "0", Range: "0, or at least 64MiB", Help: "soft memory limit for the Go runtime. 0 derives it from the cache sizes, and is 448MiB with their defaults. Views and queries use additional memory, so allow the process 1.25 times this limit plus 384MiB. The GOMEMLIMIT environment variable takes precedence",
+		size(Field{Name: "memory_limit", Default: "0", Range: "0, or at least 64MiB", Help: "soft memory limit for the Go runtime. 0 derives it from the cache sizes, and is 448MiB with their defaults. Views and queries use additional memory, so allow the process 1.25 times this limit plus 448MiB. The GOMEMLIMIT environment variable takes precedence",
 			Reason: "garbage collection runs rarely while memory is plentiful, and more often near the limit"},
 			func(c *Config) *int64 { return &c.MemoryLimit }),
 		boolean(Field{Name: "insecure", Default: "false", Help: "allow listening on non-loopback addresses without TLS. Anyone who can reach the port can then read and write all data"},

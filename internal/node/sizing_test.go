@@ -11,7 +11,7 @@ import (
 
 func TestDeploymentsReserveTheAdvisedMemory(t *testing.T) {
 	c := DefaultConfig()
-	advised := c.memoryLimit()*5/4 + 384*limits.MiB
+	advised := c.memoryLimit()*5/4 + 448*limits.MiB
 	for file, pattern := range map[string]string{
 		"helm/gesta/values.yaml": `memory: (\d+)Gi`,
 		"compose/compose.yaml":   `mem_reservation: (\d+)g`,

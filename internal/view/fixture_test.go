@@ -124,8 +124,9 @@ func (m *member) openViews(h *node.ViewHost) (node.ViewService, error) {
 	m.host = h
 	m.store = view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
-		Schemas: func() event.SchemaView { return countedSchemas{h.Schemas(), m} }, Batching: m.batching,
-		States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
+		Schemas: func() event.SchemaView { return countedSchemas{h.Schemas(), m} },
+		Sizes:   view.Sizes{Batching: m.batching},
+		States:  countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 		Coverage: h.Coverage,
 	})
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead})

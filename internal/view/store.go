@@ -59,7 +59,14 @@ type Options struct {
 	Peers      peer.Broadcaster
 	Health     *health.Registry
 	Logger     *slog.Logger
-	Batching   maintain.Batching
+	Sizes
+}
+
+// Sizes holds the sizes that tests lower. The zero value selects those of a node.
+type Sizes struct {
+	Batching maintain.Batching
+	// CachePages is the size of the cache that queries share.
+	CachePages int
 }
 
 // Store maintains this node's views. It is safe for concurrent use. It only connects the parts that do the work and
@@ -90,7 +97,9 @@ func Open(o Options) *Store {
 		Probes: func() uint64 { return s.prober.findings.count }, Warnings: s.staleWarnings,
 	})
 	s.readers = &dbfile.Readers{}
-	s.dir = &dbfile.Dir{Path: o.Dir, Node: o.Node, Cluster: o.Cluster, Logger: o.Logger, Readers: s.readers}
+	s.dir = &dbfile.Dir{
+		Path: o.Dir, Node: o.Node, Cluster: o.Cluster, Logger: o.Logger, Readers: s.readers, CachePages: o.CachePages,
+	}
 	s.waiters = &tables.Waiters{}
 	s.refresher = &refresher{meta: o.Meta, wake: make(chan struct{}, 1), stopped: s.stopped}
 	s.comparer = &comparer{o: s.o, tables: s.tables, refresher: s.refresher}

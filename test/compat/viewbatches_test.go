@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/node/viewnode"
+	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -31,7 +32,7 @@ func (n *notes) changeUntil(fields string, pause time.Duration, condition string
 	config := testcluster.DefaultConfig(t)
 	config.Data = n.data
 	start := func(h *node.ViewHost) (node.ViewService, error) {
-		return viewnode.StartWith(h, maintain.Batching{LargePages: 1, StepRows: 1, Pause: pause})
+		return viewnode.StartWith(h, view.Sizes{Batching: maintain.Batching{LargePages: 1, StepRows: 1, Pause: pause}})
 	}
 	server := testcluster.NewNode(t, config, node.WithViews(start), node.WithFS(vfs.OS()))
 	server.Start()

@@ -23,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/test/system/model"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -39,9 +40,13 @@ const (
 	adminToken = "the-token-of-the-test-operator"
 )
 
-// startViews makes views index and drop even a single row in batches, which later steps overlap.
+// startViews makes views index and drop even a single row in batches, which later steps overlap. Their cache is
+// so small that it evicts.
 func startViews(h *node.ViewHost) (node.ViewService, error) {
-	return viewnode.StartWith(h, maintain.Batching{LargePages: 1, StepRows: 1, Pause: 50 * time.Millisecond})
+	return viewnode.StartWith(h, view.Sizes{
+		Batching:   maintain.Batching{LargePages: 1, StepRows: 1, Pause: 50 * time.Millisecond},
+		CachePages: 3,
+	})
 }
 
 var quiet = slog.New(slog.DiscardHandler)

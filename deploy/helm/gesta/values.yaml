@@ -61,7 +61,7 @@ persistence:
   storageClassName: "" # default: the cluster's default StorageClass
   annotations: {}
 
-# A node needs 1.25 times settings.memory_limit plus 384Mi, which is 944Mi by default. Raise the request and the limit
+# A node needs 1.25 times settings.memory_limit plus 448Mi, which is 1008Mi by default. Raise the request and the limit
 # together with that setting or the cache sizes. Further memory serves as page cache.
 resources:
   requests:

@@ -6,20 +6,19 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view"
-	"github.com/gesta-db/gesta/internal/view/maintain"
 	"github.com/gesta-db/gesta/internal/view/query"
 )
 
 // Start starts to maintain a node's views, and registers their services. It is the argument of node.WithViews.
-func Start(h *node.ViewHost) (node.ViewService, error) { return StartWith(h, maintain.Batching{}) }
+func Start(h *node.ViewHost) (node.ViewService, error) { return StartWith(h, view.Sizes{}) }
 
-// StartWith is like Start, with other sizes of batches.
-func StartWith(h *node.ViewHost, batching maintain.Batching) (node.ViewService, error) {
+// StartWith is like Start, with the sizes of a test.
+func StartWith(h *node.ViewHost, sizes view.Sizes) (node.ViewService, error) {
 	store := view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
 		Schemas: h.Schemas, States: h.States, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 		Coverage: h.Coverage,
-		Batching: batching,
+		Sizes:    sizes,
 	})
 	server := view.Server{Store: store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead}
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)

@@ -96,6 +96,9 @@ func (c *Conn) UsedBytes() (int64, error) {
 
 // TruncateLog waits up to checkpointWait for readers, and empties the write-ahead log. Unless that is urgent, it gives up
 // when a runner needs the writer. It fails with sqlite.ErrBusy if readers have prevented it.
+//
+// Every truncation removes the deleted data from the cache of queries. An urgent one, as for an erasure, also clears the
+// rest. The others do not, because a topic whose events expire continuously would keep the cache empty.
 func (c *Conn) TruncateLog(urgent bool) (err error) {
 	c.conn.SetBusyTimeout(yieldInterval)
 	defer c.conn.SetBusyTimeout(checkpointWait)
@@ -104,6 +107,9 @@ func (c *Conn) TruncateLog(urgent bool) (err error) {
 		if !errors.Is(err, sqlite.ErrBusy) || (!urgent && c.file.HasWaitingRunners()) {
 			break
 		}
+	}
+	if urgent && err == nil {
+		c.file.pages.ClearCache()
 	}
 	c.file.NoteError(err)
 	return err

@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -36,6 +37,8 @@ type Dir struct {
 	Logger  *slog.Logger
 	// Readers holds the read transactions on all files, including those that have been replaced.
 	Readers *Readers
+	// CachePages replaces the size of the cache that queries share, unless it is 0. Only tests set it.
+	CachePages int
 
 	// clean is set while the directory is known to contain no files other than the open one.
 	clean atomic.Bool
@@ -84,6 +87,7 @@ func (d *Dir) open(ctx context.Context, path string, create bool) (f *File, err 
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
+	conn.ShareCache(cmp.Or(d.CachePages, cachePages))
 	ctx, f.cancel = context.WithCancel(ctx)
 	conn.InterruptOn(ctx.Done())
 	conn.SetBusyTimeout(checkpointWait)

@@ -20,6 +20,8 @@ const (
 	format = 1
 	// CheckpointBytes is the size of the write-ahead log from which it is copied into the file.
 	CheckpointBytes = 16 << 20
+	// cachePages is the size of the cache that queries share. The advice on a node's memory includes it.
+	cachePages = (64 << 20) / pages.PageBytes
 	// checkpointWait is how long one attempt to truncate the log blocks the writer.
 	checkpointWait = 50 * time.Millisecond
 	// yieldInterval is how often that attempt checks for waiting runners.
@@ -70,6 +72,8 @@ func (f *File) Go(run func(context.Context)) { f.start(run) }
 func (f *File) Close() {
 	f.cancel()
 	f.running.Wait()
+	// Idle connections of queries keep the cache of a replaced file, which no later erasure would reach.
+	f.pages.ClearCache()
 	_ = f.conn.Raw().Close() // the file is either about to be deleted, or recovered when it is opened
 	_ = f.raw.Close()        // what matters has been synced
 }

@@ -5,6 +5,12 @@
 //
 // The package does not link SQLite. It requires pages of 4 KiB, fewer than 2^25 of them, and no auto_vacuum.
 //
+// # Cache
+//
+// Queries share one cache of verified pages and frames, of a fixed size. It returns the same bytes as the files, and
+// keeps no data that has left them; cache.go has the argument. The writer does not read from it, so a checkpoint never
+// copies from it. Corruption of a cached page is found when that is next read from disk.
+//
 // # Format
 //
 // The database NAME.db and its write-ahead log (WAL) keep SQLite's format. NAME.sums has a header in its first 4 KiB

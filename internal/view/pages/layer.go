@@ -48,6 +48,7 @@ type Layer struct {
 	corruption atomic.Pointer[Corruption]
 	reads      atomic.Int64
 	writes     atomic.Int64
+	cache      atomic.Pointer[cache] // nil until SetCache
 
 	// writing makes the change of a page and that of its checksum one step. It is locked before mu.
 	writing  sync.Mutex
@@ -103,8 +104,11 @@ func (l *Layer) pageCount() (int64, error) {
 	return (info.Size() + PageBytes - 1) / PageBytes, nil
 }
 
-// Close closes the file of the checksums.
-func (l *Layer) Close() error { return l.sums.close() }
+// Close closes the file of the checksums, and stops using the memory of the cache.
+func (l *Layer) Close() error {
+	l.cache.Store(nil)
+	return l.sums.close()
+}
 
 // Corruption returns the first corruption that any connection has found, or nil.
 func (l *Layer) Corruption() error {
@@ -125,7 +129,9 @@ func (l *Layer) Counts() (reads, writes int64) { return l.reads.Load(), l.writes
 
 // Conn wraps the files of one connection. It must be used by one goroutine at a time.
 type Conn struct {
-	layer *Layer
+	layer    *Layer
+	cache    *cache // nil unless the connection reads through it
+	database File   // below the layer
 	// lastFrame is the number, from 1, of the frame that was read last. A checkpoint writes that to the database next.
 	lastFrame int64
 }
@@ -134,7 +140,10 @@ type Conn struct {
 func (l *Layer) Connect() *Conn { return &Conn{layer: l} }
 
 // Database returns a file that verifies the reads of the database, and clears and checksums its writes.
-func (c *Conn) Database(f File) File { return databaseFile{f, c} }
+func (c *Conn) Database(f File) File {
+	c.database = f
+	return databaseFile{f, c}
+}
 
 type databaseFile struct {
 	File
@@ -211,6 +220,7 @@ func (l *Layer) writeCleared(database File, data []byte, page int64) error {
 	clear(unallocated(data))
 	l.unsynced = true
 	l.writes.Add(1)
+	defer l.dropPage(page)
 	if _, err := database.WriteAt(data, page*PageBytes); err != nil {
 		return err
 	}
@@ -241,6 +251,11 @@ func (f databaseFile) SyncData() error {
 	f.layer.writing.Lock()
 	defer f.layer.writing.Unlock()
 	return f.layer.sync(f.File)
+}
+
+func (f databaseFile) Truncate(size int64) error {
+	defer f.layer.dropPagesFrom(size / PageBytes)
+	return f.File.Truncate(size)
 }
 
 // unallocated returns the space between the cell pointers and the cells of a b-tree page, or nil for another page.

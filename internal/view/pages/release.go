@@ -44,6 +44,7 @@ func (l *Layer) releaseRange(database File, from, to int64, punch func(offset, l
 			err = punch(from*PageBytes, (end-from)*PageBytes)
 		}
 		for page := from; page < end && err == nil; page++ {
+			l.dropPage(page) // it had only zeros, so it is not stale after a failure either
 			err = l.sums.set(page, holeSum)
 		}
 		if err != nil {

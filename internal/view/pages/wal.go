@@ -27,6 +27,8 @@ const (
 
 func frameOffset(frame int64) int64 { return logHeaderBytes + frame*frameBytes }
 
+func frameAt(offset int64) int64 { return (offset - logHeaderBytes) / frameBytes }
+
 func endsCommit(frame []byte) bool { return binary.BigEndian.Uint32(frame[frameCommitAt:]) != 0 }
 
 func (l *Layer) logPath() string { return l.path + "-wal" }
@@ -126,12 +128,24 @@ func (f logFile) ReadAt(data []byte, offset int64) (int, error) {
 	if len(data) < PageBytes {
 		return f.File.ReadAt(data, offset)
 	}
+	if f.readCached(data, offset) {
+		return len(data), nil
+	}
+	if err := f.readFrame(data, offset); err != nil {
+		return 0, err
+	}
+	f.lastFrame = frameAt(offset) + 1
+	return len(data), nil
+}
+
+// readFrame reads and verifies a frame, or only its page.
+func (f logFile) readFrame(data []byte, offset int64) error {
 	l := f.layer
 	l.reads.Add(1)
 	if err := readPadded(f.File, data, offset); err != nil {
-		return 0, err
+		return err
 	}
-	frame := (offset - logHeaderBytes) / frameBytes
+	frame := frameAt(offset)
 	sum := checksum(data[len(data)-PageBytes:])
 	intact := len(data) == frameBytes // recovery reads one frame beyond the valid ones, and rejects it
 	l.mu.Lock()
@@ -140,10 +154,9 @@ func (f logFile) ReadAt(data []byte, offset int64) (int, error) {
 	}
 	l.mu.Unlock()
 	if !intact {
-		return 0, l.reportCorruption(l.logPath(), frameOffset(frame), "a frame does not match its checksum")
+		return l.reportCorruption(l.logPath(), frameOffset(frame), "a frame does not match its checksum")
 	}
-	f.lastFrame = frame + 1
-	return len(data), nil
+	return nil
 }
 
 // WriteAt writes the header of the WAL, the header of a frame, or the page of a frame.
@@ -154,11 +167,12 @@ func (f logFile) WriteAt(data []byte, offset int64) (int, error) {
 			return 0, err
 		}
 	}
+	frame := frameAt(offset)
 	n, err := f.File.WriteAt(data, offset)
+	l.dropFrame(frame)
 	if err != nil {
 		return n, err
 	}
-	frame := (offset - logHeaderBytes) / frameBytes
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -182,11 +196,13 @@ func (l *Layer) beginLog(salt uint64) error {
 	l.log = logState{salt: salt}
 	l.header.Salt = salt
 	l.mu.Unlock()
+	l.dropFrames()
 	return l.sums.saveHeader(l.header)
 }
 
 // Truncate also syncs a WAL that it empties, so that a power failure cannot bring erased data back.
 func (f logFile) Truncate(size int64) error {
+	defer f.layer.dropFrames()
 	if err := f.File.Truncate(size); err != nil || size > 0 {
 		return err
 	}

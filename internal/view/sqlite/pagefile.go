@@ -22,6 +22,7 @@ type database struct {
 	path  string
 	layer *pages.Layer
 	conns int
+	cache cacheMemory
 	// intercept lets a test observe or fail the I/O below the layer. It may be nil.
 	intercept func(name string, f pages.File) pages.File
 }
@@ -55,7 +56,7 @@ func (d *database) release() error {
 		return nil
 	}
 	delete(databases, d.path)
-	return d.layer.Close()
+	return errors.Join(d.layer.Close(), d.cache.allocator.Close())
 }
 
 // Pages returns the page layer of a connection to a file.
@@ -106,7 +107,9 @@ func onOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr)
 	address := file + uintptr(base.FszOsFile)
 	methods := at[lib.Tsqlite3_io_methods](address)
 	*methods = *raw.methods
-	methods.FiVersion = min(methods.FiVersion, 2) // version 3 can map the database, which would bypass the reads
+	methods.FxFetch = callback(onPageFetch) // the original would map the database, which would bypass the reads
+	methods.FxUnfetch = callback(onPageUnfetch)
+	methods.FxFileControl = callback(onPageControl)
 	methods.FxClose = callback(onPageClose)
 	methods.FxRead = callback(onPageRead)
 	methods.FxWrite = callback(onPageWrite)

@@ -60,6 +60,9 @@ func OpenSandbox(path string, limits Limits) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.useCache(); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	lib.Xsqlite3_limit(c.tls, c.db, lib.SQLITE_LIMIT_LENGTH, limits.ValueBytes)
 	// Remove dbstat and sqlite_dbpage, among others. SQLite adds json_each and json_tree on demand.
 	fts5, free := c.cString("fts5")
