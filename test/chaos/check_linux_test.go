@@ -16,12 +16,12 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// check verifies the responses that clients received against the contents of every node.
-func (r *round) check() {
+// check verifies the responses that clients received against the contents of every node, which it returns by shard.
+func (r *round) check() map[uint32][]seenEvent {
 	r.t.Helper()
 	byShard := r.readAllNodes()
 	if r.t.Failed() {
-		return
+		return byShard
 	}
 	var events []seenEvent
 	for _, shard := range r.c.shards {
@@ -36,6 +36,7 @@ func (r *round) check() {
 		r.t.Errorf("the round tested nothing: %v", n)
 	}
 	r.t.Logf("%d events;%s slowest call %v; outcomes %v", len(events), r.summary, r.slowest(), n)
+	return byShard
 }
 
 // readAllNodes returns the round's events by shard, and checks that all nodes have the same events.

@@ -16,7 +16,7 @@ import (
 // clusterConfig describes the cluster to create.
 type clusterConfig struct {
 	flags  []string
-	faulty bool // use the binary with fault injection
+	faulty bool // enable the injection of disk and clock faults
 	secure bool // use TLS for clients and mutual TLS between nodes
 	shards int  // 0 means one shard
 }
@@ -81,7 +81,7 @@ func newCluster(t *testing.T, w clusterConfig) *cluster {
 func prepareCluster(t *testing.T, w clusterConfig) *cluster {
 	t.Helper()
 	requireNamespaces(t)
-	binary(t, "gesta")
+	binary(t, "faulty")
 	c := &cluster{t: t, config: w, timeline: newTimeline(), shards: []uint32{1}, partitionedPos: "start"}
 	dir := t.TempDir()
 	var holders []int

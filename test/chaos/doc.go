@@ -1,4 +1,4 @@
-// Package chaos tests clusters of the real binary under injected faults: killed, frozen and restarted processes; packet
+// Package chaos tests clusters of real processes under injected faults: killed, frozen and restarted processes; packet
 // loss, delay and one-way or two-way partitions; full, slow, hanging and failing disks; wrong clocks; and membership
 // changes. It contains only tests.
 //
@@ -9,6 +9,7 @@
 //   - All nodes have the same events in the same order, and recorded times never decrease.
 //   - The operations on each stream, including conflicts, are linearizable.
 //   - Readers that followed the log saw no gap, no duplicate and no event that later disappeared.
+//   - A query of a view returns exactly the stored events.
 //   - Every data directory passes gesta check.
 //   - Downtime stays within the scenario's limit. The limits are generous, because tests share the CPUs,
 //     but a request that waits for its full deadline exceeds them.
@@ -22,9 +23,9 @@
 //
 // The tests require Linux, root, /dev/net/tun and the programs ip, unshare and nsenter, and are skipped otherwise.
 //
-// Disk and clock faults cannot be injected from outside a process. They use a second binary, test/chaos/faulty, which
-// has the same command line but a file system and a clock that are controlled through a socket. The released binary
-// contains none of that code.
+// Disk and clock faults cannot be injected from outside a process. The nodes therefore run test/chaos/faulty, which is
+// gesta with a page cache that is small enough to evict. In the tests of those faults, its file system and its clock are
+// controlled through a socket. The released binary contains none of that code.
 //
 // # Limitations
 //

@@ -34,7 +34,7 @@ func (n *node) fault(format string, values ...any) {
 	}
 }
 
-// faults are the scenarios that require the faulty binary.
+// faults are the scenarios that require a faulty cluster.
 var faults = []scenario{
 	{name: "the leader's disk is slow", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slowDisk(r.c.leader(), 300*time.Millisecond) }},
 	{name: "a follower's disk is slow", maxDowntime: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slowDisk(r.c.follower(), 300*time.Millisecond) }},

@@ -33,8 +33,8 @@ const (
 	healTimeout  = 10 * time.Second
 )
 
-// binary returns the path of "gesta", or of "faulty", which is the same program with a disk and a clock that can be made
-// to fail.
+// binary returns the path of "gesta", or of "faulty", which is the same program with a small page cache, and with a disk
+// and a clock that can be made to fail.
 func binary(t *testing.T, name string) string {
 	t.Helper()
 	return testbin.Build(t, map[string]string{"gesta": "cmd/gesta", "faulty": "test/chaos/faulty"}[name])
@@ -113,14 +113,10 @@ func (n *node) launch() {
 	n.t.Helper()
 	n.log.add("--- started")
 	n.timeline.logf("%s is started", n.name)
-	program := "gesta"
-	if n.faulty {
-		program = "faulty"
-	}
 	args := []string{"serve", "--data", n.data, "--node-id", n.name, "--log-format", "json",
 		"--grpc", fmt.Sprint(n.ip, ":", grpcPort), "--http", fmt.Sprint(n.ip, ":", httpPort), "--peer-listen", fmt.Sprint(n.ip, ":", peerPort)}
 	args = append(append(append(args, n.joinFlags...), n.keys.flags()...), n.flags...)
-	n.cmd = n.commandInNamespaces(binary(n.t, program), args...)
+	n.cmd = n.commandInNamespaces(binary(n.t, "faulty"), args...)
 	if n.faulty {
 		_ = os.Remove(n.socket())
 		n.cmd.Env = append(os.Environ(), "FAULTY_CONTROL="+n.socket())

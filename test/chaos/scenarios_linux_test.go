@@ -171,6 +171,7 @@ func (c *cluster) runScenario(t *testing.T, e scenario, rng *rand.Rand, duration
 		}
 	}()
 	r := c.begin(t)
+	c.applyView()
 	r.duration = duration
 	from := time.Since(r.started)
 	c.timeline.logf("%s", e.name)
@@ -180,7 +181,8 @@ func (c *cluster) runScenario(t *testing.T, e scenario, rng *rand.Rand, duration
 	gap := r.longestGap(from, time.Since(r.started))
 	r.summary = fmt.Sprintf(" downtime %v;", gap.Round(time.Millisecond)) + r.summary
 	r.finish()
-	r.check()
+	events := r.check()
+	r.checkView(events[1])
 	if e.maxDowntime > 0 && gap > e.maxDowntime {
 		t.Errorf("no append was acknowledged for %v, longer than %v", gap, e.maxDowntime)
 	}
@@ -264,7 +266,7 @@ func TestSoak(t *testing.T) {
 	}
 	t.Logf("seed %d", *seed)
 	requireNamespaces(t)
-	binary(t, "gesta") // build before the timer starts
+	binary(t, "faulty") // build before the timer starts
 	rng := rand.New(rand.NewPCG(*seed, 0))
 	for end := time.Now().Add(*soak); time.Now().Before(end) && !t.Failed(); {
 		w := clusterConfig{faulty: rng.IntN(2) == 0, secure: rng.IntN(2) == 0, shards: 1 + 2*rng.IntN(2)}
