@@ -72,7 +72,7 @@ func (f *File) Go(run func(context.Context)) { f.start(run) }
 func (f *File) Close() {
 	f.cancel()
 	f.running.Wait()
-	// Idle connections of queries keep the cache of a replaced file, which no later erasure would reach.
+	// Idle connections of queries keep the cache of a replaced file for another second, and no erasure reaches it.
 	f.pages.ClearCache()
 	_ = f.conn.Raw().Close() // the file is either about to be deleted, or recovered when it is opened
 	_ = f.raw.Close()        // what matters has been synced

@@ -23,16 +23,16 @@ type columnEquality struct {
 	sql string
 }
 
-// commutes reports whether the order of the columns cannot matter. SQLite prefers the collation of the left one, and the
-// column of a subquery may have any.
-func (e columnEquality) commutes() bool {
-	x, y := e.columns[0], e.columns[1]
-	return x.source.isTable && y.source.isTable && (x.typ == y.typ || (!x.typ.hasCollation() && !y.typ.hasCollation()))
-}
-
-// recordEquality remembers the edited text of e, if its operands x and y are columns.
+// recordEquality remembers the edited text of e, if its operands x and y are columns that can be compared for any rows, in
+// either order. A repeated equality is evaluated before the terms that guard it, as in these branches:
+//
+//	json_valid(s.doc) and s.id = v.i    -- the subquery computes s.id with json_extract, which fails for other rows
+//	w.kind = 'time' and v.at = w.text   -- the text of other rows is not a time, which would cause a warning
 func (s *scope) recordEquality(e *ast.BinaryExpr, x, y *column, sql string) {
-	if x == nil || y == nil {
+	if x == nil || y == nil || !x.source.isTable || !y.source.isTable {
+		return
+	}
+	if x.typ != y.typ && (x.typ.hasCollation() || y.typ.hasCollation()) {
 		return
 	}
 	if s.equalities == nil {
@@ -69,9 +69,7 @@ func (s *scope) impliedEqualities(condition ast.Expr) []columnEquality {
 		inRight := map[[2]*column]bool{}
 		for _, right := range s.impliedEqualities(e.Y) {
 			inRight[right.columns] = true
-			if right.commutes() {
-				inRight[[2]*column{right.columns[1], right.columns[0]}] = true
-			}
+			inRight[[2]*column{right.columns[1], right.columns[0]}] = true
 		}
 		return slices.DeleteFunc(s.impliedEqualities(e.X), func(left columnEquality) bool { return !inRight[left.columns] })
 	}

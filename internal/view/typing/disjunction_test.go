@@ -102,7 +102,7 @@ func TestJoinInEachBranchUsesAnIndex(t *testing.T) {
 		"from v, w where w.s like 'a' and (w.i = v.i and %s or ((v.i) = w.i) or v.i = w.i and v.s like 'a')",
 		"from v, w where ((v.p = w.p and %s) or v.p = w.p) and v.s like 'a' or v.p = w.p and w.s like 'a'",
 		"from v left join w on v.key = w.u and %s or v.key = w.u and w.s like 'a'",
-		"from v join (select * from w) w on v.d = w.d and %s or v.d = w.d and w.s like 'a'",
+		"from v join w on v.d = w.d and %s or v.d = w.d and w.s like 'a'",
 		"from v where exists (select 1 from w where v.t = w.t and %s or v.t = w.t and w.s like 'a')",
 	} {
 		for _, filter := range filters {
@@ -129,6 +129,21 @@ func TestOnlyHiddenSharedJoinsAreRepeated(t *testing.T) {
 	}
 }
 
+// A repeated join is evaluated before the other terms of its branches, so it must not depend on them.
+func TestGuardedJoinsAreNotRepeated(t *testing.T) {
+	j := newJoinTables(t, rand.New(rand.NewPCG(1, 2)))
+	for from, branch := range map[string]string{
+		"w": "w.s like '2026%' and v.t = w.s",
+		"(select s, json_extract(s, '$') as id from w) w": "json_valid(w.s) and w.id = v.i",
+	} {
+		sql := j.rewrite(fmt.Sprintf("select 1 from %s cross join v where %s and v.p = 'a' or %[2]s and v.p = 'b'", from, branch)).SQL
+		j.rows(sql)
+		if mismatch := j.db.Mismatch(); mismatch != "" {
+			t.Errorf("%s has compared the guarded value %s", sql, mismatch)
+		}
+	}
+}
+
 // IS TRUE keeps a condition's joins from being repeated, so that form is the model.
 func TestRepeatedJoinsKeepResultsAndWarnings(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
@@ -144,7 +159,8 @@ func TestRepeatedJoinsKeepResultsAndWarnings(t *testing.T) {
 		branch := func() string {
 			filter := oneOf(random, "v.p = 'a'", "w.p <> 'a'", "v.d + 1 > 2", "w.i = 1", "w.i is null", "1")
 			other := oneOf(random, "v."+name()+" = w."+name(), "not "+join, join+" collate nocase")
-			return oneOf(random, join, join, join, mirrored, mirrored, other) + " and " + filter
+			term := oneOf(random, join, join, join, mirrored, mirrored, other)
+			return oneOf(random, term+" and "+filter, filter+" and "+term)
 		}
 		condition := branch() + " or " + oneOf(random, branch(), branch(), "("+branch()+" or "+branch()+") and v.i > 0")
 		w := oneOf(random, "w", "w", "(select rowid, key collate nocase as key, d, t, i, u, p, s collate nocase as s, e from w) w")
