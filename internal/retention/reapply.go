@@ -77,7 +77,7 @@ func (l *Lineage) hasAnchor(ctx context.Context, e *datadir.Repetition) (bool, e
 	}
 	found, err := l.find(ctx, spec, func(r *eventwire.Recorded) bool { return r.Offset >= e.AnchorOffset })
 	// Both must match. Suppose that Bob used the key at offset 7, and Ann reused it at offset 9 and was erased.
-	// Recorded time stands still after the clock was ahead, so both events can have the same time. By time alone, a
+	// Recorded time stalls after the clock was ahead, so both events can have the same time. By time alone, a
 	// restore to offset 8 would erase Bob. The offset alone fails too: another timeline has another event at offset 9.
 	return found != nil && found.Offset == e.AnchorOffset && found.RecordedTime.Equal(e.Anchor), ignoreTrimmed(err)
 }

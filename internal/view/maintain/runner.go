@@ -223,8 +223,9 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 		}
 		r.scheduler.wakeReconciler()
 	}
+	l.Stall.Idle()
 	// A table whose states take a second each would delay the shared runner, and be evicted again with each event.
-	if l.Stall.Idle(); r.slow {
+	if r.slow {
 		return true, nil
 	}
 	r.scheduler.join(m, r.shard)
