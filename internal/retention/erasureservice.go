@@ -388,7 +388,8 @@ func (s *Erasures) ServePeers(mux *peer.Mux) {
 // fanOutToLeaders repeats fanOut until the responses cover the given shards, and returns their results. If that takes
 // longer than leaderTimeout, it returns the shards that are missing instead.
 func fanOutToLeaders[Q any](
-	ctx context.Context, s *Erasures, method peer.Method[Q, []receipt.Record], q Q, serve func(context.Context, Q) ([]receipt.Record, error), shards []uint32,
+	ctx context.Context, s *Erasures, method peer.Method[Q, []receipt.Record], q Q,
+	serve func(context.Context, Q) ([]receipt.Record, error), shards []uint32,
 ) (all []receipt.Record, missing []uint32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
@@ -422,7 +423,10 @@ func isSilent(err error) bool {
 
 // fanOut runs a request on this node and all others, and returns each node's results. It skips unreachable nodes, so
 // the caller must check what the results cover. Any other error fails the call.
-func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []receipt.Record], q Q, serve func(context.Context, Q) ([]receipt.Record, error)) ([][]receipt.Record, error) {
+func fanOut[Q any](
+	ctx context.Context, s *Erasures, method peer.Method[Q, []receipt.Record], q Q,
+	serve func(context.Context, Q) ([]receipt.Record, error),
+) ([][]receipt.Record, error) {
 	local, err := serve(ctx, q)
 	if err != nil {
 		return nil, err

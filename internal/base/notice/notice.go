@@ -24,7 +24,7 @@ func Split(notices []Notice) (texts, codes []string) {
 	return texts, codes
 }
 
-// Texts returns the Text of each notice.
+// Texts returns the message of each notice, without its code.
 func Texts(notices []Notice) []string {
 	texts, _ := Split(notices)
 	return texts
