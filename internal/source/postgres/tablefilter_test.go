@@ -128,6 +128,33 @@ func TestRenamedPartitionedTable(t *testing.T) {
 	}
 }
 
+func TestReplacedPartitionedTableConverges(t *testing.T) {
+	const create = `create table %[1]s(id int primary key, value text) partition by range (id);
+		create table %[2]s partition of %[1]s default; insert into %[1]s values (%[3]d, 'first'), (3, '%[2]s');`
+	for name, replace := range map[string]string{
+		"recreate": "drop table items;" + fmt.Sprintf(create, "items", "second_leaf", 2),
+		"swap": fmt.Sprintf(create, "next", "second_leaf", 2) +
+			"alter table items rename to former; alter table next rename to items; update former set value = 'former'",
+	} {
+		for _, feed := range []string{"running", "closed"} {
+			t.Run(name+"_"+feed, func(t *testing.T) {
+				r := newReplica(t, fmt.Sprintf(create, "items", "first_leaf", 1)+publishAll+" with (publish_via_partition_root = true)")
+				if feed == "closed" {
+					r.close()
+				}
+				run(t, r.sql, "update items set value = 'before'")
+				run(t, r.sql, replace)
+				run(t, r.sql, "update items set value = 'after' where id = 2")
+				r.check()
+				r.expectEqual()
+				run(t, r.sql, "do $$ begin update former set value = 'later'; exception when undefined_table then end $$")
+				r.check()
+				r.expectEqual()
+			})
+		}
+	}
+}
+
 func TestUnpublishedTableStopsSource(t *testing.T) {
 	requirePublicationOptions(t)
 	r := newExclusionFixture(t, "p", "create publication p for tables in schema public")
