@@ -66,6 +66,7 @@ func (f *feed) connectAndInspect(ctx context.Context) (err error) {
 	if f.tableSet, err = f.selectTables(ctx, f.sql); err != nil {
 		return err
 	}
+	// A table may have been renamed since f.server.end was read. Its changes up to the rename have the correct name.
 	later := f.server
 	if err = later.identify(ctx, f.replication); err != nil {
 		return err

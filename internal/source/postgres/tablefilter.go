@@ -11,7 +11,7 @@ import (
 const interrupted = "interrupted"
 
 // selection decides which changes in the stream belong to the source. An existing publication can contain any number
-// of other tables. A table is selected by the name it had when the change was made, but see filter.
+// of other tables. A table is selected by the name under which the stream announces it.
 type selection struct {
 	feed     *feed
 	decided  map[uint32]decision // by table OID
@@ -24,7 +24,7 @@ type decision struct {
 	selected  *Relation // with its excluded columns flagged; nil if the table is not selected
 	lost      string    // the selected table whose rows arrive under this other name, if any
 	misnamed  string    // see selection.misnamed
-	departed  bool      // see selection.departed
+	nameGone  bool      // see selection.nameGone
 }
 
 // selects reports whether a relation belongs to a table that the source lists, or that a pattern selected when the
@@ -52,13 +52,13 @@ func (s *selection) filter(ctx context.Context, rel *Relation, partitioned bool,
 		} else if d.selected, err = s.feed.excluded.resolve(ctx, rel, at); err != nil {
 			return nil, "", err
 		} else {
-			d.misnamed, d.departed = s.misnamed(rel, at), s.departed(rel)
+			d.misnamed, d.nameGone = s.misnamed(rel, at), s.nameGone(rel)
 		}
 		s.decided[rel.ID] = d
 	}
 	if partitioned && d.misnamed != "" && !s.feed.snapshotIncludes(d.misnamed, at) {
 		d.lost = d.misnamed
-	} else if partitioned && d.departed && at.lsn >= s.feed.selectedAt {
+	} else if partitioned && d.nameGone && at.lsn >= s.feed.selectedAt {
 		return nil, "", nil
 	}
 	if d.lost == "" {
@@ -107,8 +107,8 @@ func (s *selection) misnamed(rel *Relation, at changePos) string {
 	return ""
 }
 
-// departed reports whether a relation is a captured table that had lost its name when the feed opened.
-func (s *selection) departed(rel *Relation) bool {
+// nameGone reports whether a relation is a captured table whose name no longer existed when the feed opened.
+func (s *selection) nameGone(rel *Relation) bool {
 	f, name := s.feed, nameOf(rel)
 	was := f.checkpoint.Tables[name.String()]
 	return !f.connector.outbox && f.byName[name] == nil && was != nil && was.OID == oidOf(rel)
