@@ -31,10 +31,18 @@ func (c *memoryConn) Write(b []byte) (int, error) { return c.out.write(b) }
 func (c *memoryConn) LocalAddr() net.Addr         { return c.local }
 func (c *memoryConn) RemoteAddr() net.Addr        { return c.remote }
 
-// Close closes this end. The other end can still read the data that was sent.
+// Close closes this end. The other end can still read the data that was sent, and its writes fail only once that data has
+// arrived, as with TCP. Otherwise a gRPC client would retry its write in a loop until its reader saw the end of the
+// connection, and the loop would stop the virtual clock.
 func (c *memoryConn) Close() error {
-	c.in.update(func() { c.in.readerClosed = true })
-	c.out.update(func() { c.out.writerClosed = true })
+	var lastArrival time.Time
+	c.out.update(func() {
+		c.out.writerClosed = true
+		if n := len(c.out.chunks); n > 0 {
+			lastArrival = c.out.chunks[n-1].arrives
+		}
+	})
+	c.in.update(func() { c.in.readerClosed, c.in.closeArrives = true, lastArrival })
 	return nil
 }
 
@@ -62,6 +70,7 @@ type pipe struct {
 	chunks                      []chunk
 	buffered                    int
 	readerClosed, writerClosed  bool
+	closeArrives                time.Time // when the writer can notice readerClosed
 	readDeadline, writeDeadline time.Time
 }
 
@@ -117,6 +126,8 @@ func (p *pipe) write(b []byte) (int, error) {
 			return 0, net.ErrClosed
 		case isDue(p.writeDeadline):
 			return 0, os.ErrDeadlineExceeded
+		case p.readerClosed && time.Now().Before(p.closeArrives):
+			return len(b), nil
 		case p.readerClosed:
 			return 0, io.ErrClosedPipe
 		case len(b) == 0:
