@@ -61,6 +61,7 @@
 //	a publication's options change, even briefly        a new snapshot, except for an outbox
 //	an outbox's inserts are seen to be unpublished      a gap
 //	a partition is attached, detached or truncated      a new snapshot
+//	a change arrives under another table's name         a new snapshot of each selected one, except for an outbox
 //	a partitioned table arrives under a former name     a new snapshot, if the table is still selected
 //	the publication contains other tables               their changes are skipped
 //	an excluded column is renamed                       it stays excluded; the source stops if it cannot identify it

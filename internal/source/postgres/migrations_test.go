@@ -29,11 +29,14 @@ const replicaSchema = `create type mood as enum ('sad', 'fine'); create type pai
 	create domain five as int default 5; create domain moods as mood[]; create table ticks(id int primary key);`
 
 // newReplica runs setup, which creates the table items, and waits for its snapshot. If setup creates the publication p,
-// the source uses it. The watcher compares tables only when the test calls check.
-func newReplica(t *testing.T, setup string) *replica {
+// the source uses it. The source also lists the other tables. The watcher compares tables only when the test calls check.
+func newReplica(t *testing.T, setup string, others ...string) *replica {
 	url, sql := database(t)
 	run(t, sql, replicaSchema+setup)
 	s := settings{url: url, tables: []tableName{{"public", "items"}, {"public", "ticks"}}}
+	for _, name := range others {
+		s.tables = append(s.tables, tableName{"public", name})
+	}
 	if strings.Contains(setup, "create publication p") {
 		s.publication = "p"
 	}

@@ -29,7 +29,7 @@ func (s *snapshotter) newTransactions(ctx context.Context) (*txnAssembler, error
 		return nil, err
 	}
 	p := &pipeline{
-		snapshotter: s, selection: selection{feed: f, decided: map[uint32]decision{}, replaced: replaced},
+		snapshotter: s, selection: selection{feed: f, decided: map[uint32]decision{}, replaced: replaced, announced: map[uint32]LSN{}},
 		verifier: verifier{feed: f, tables: map[uint32]*verified{}}, annotator: annotator{feed: f, tables: map[uint32]*annotated{}},
 		irregular: map[uint32]*table{}, partitions: map[uint32]*partitionIdentities{},
 	}
@@ -61,8 +61,9 @@ func (s *snapshotter) newTransactions(ctx context.Context) (*txnAssembler, error
 	}, nil
 }
 
-// recordPartition records the replica identity of a table's partition.
-func (p *pipeline) recordPartition(table uint32, leaf *Relation) {
+// recordPartition records the position at which a table's partition was announced, and the partition's replica identity.
+func (p *pipeline) recordPartition(table uint32, leaf *Relation, at LSN) {
+	p.selection.announced[table] = at
 	if p.partitions[table] == nil {
 		p.partitions[table] = &partitionIdentities{byLeaf: map[uint32]*partialIdentity{}}
 	}
@@ -74,7 +75,7 @@ func (p *pipeline) filter(ctx context.Context, rel *Relation, at changePos) (sel
 	if p.alreadyRead(rel.ID, at) {
 		return nil, "", nil
 	}
-	return p.selection.filter(ctx, rel, p.partitions[rel.ID] != nil, at)
+	return p.selection.filter(ctx, rel, at)
 }
 
 // prepare verifies, annotates and completes a change. It reports whether the change must be skipped, and returns the

@@ -164,11 +164,11 @@ func (v *verifier) verify(ctx context.Context, c *Change, at changePos) (lost st
 		return "", nil
 	}
 	name := tableName{rel.Schema, rel.Table}
-	m := f.states.state(name.String())
-	if m == nil || m.Fingerprint == nil || m.OID != oidOf(rel) || f.byName[name] == nil {
-		v.tables[rel.ID] = &verified{rel: rel} // the table was replaced or dropped, which its state shows
-		return "", nil
+	if !f.hasTable(rel) {
+		v.tables[rel.ID] = &verified{rel: rel}
+		return v.verifyName(rel, at), nil
 	}
+	m := f.states.state(name.String())
 	result := newVerified(m, rel)
 	matches := func() bool { return m.hasLeaf(at.leaf) && result.hasLabels(c) }
 	if !f.snapshotIncludes(name.String(), at) && (!m.hasColumns(rel) || !matches()) {
@@ -189,6 +189,22 @@ func (v *verifier) verify(ctx context.Context, c *Change, at changePos) (lost st
 	v.tables[rel.ID] = result
 	f.states.recordFormer(name.String(), rel)
 	return lost, f.states.save(ctx)
+}
+
+// verifyName handles a change under a name that was missing or belonged to another table when the feed opened. The
+// watcher sees no trace of two tables that swap their names and swap them back, so the change itself must end the feed.
+// verifyName returns the name if its table needs a new snapshot.
+func (v *verifier) verifyName(rel *Relation, at changePos) (lost string) {
+	f, name := v.feed, nameOf(rel).String()
+	if f.byName[nameOf(rel)] != nil && !f.snapshotIncludes(name, at) {
+		f.lost.Store(&name)
+		return name
+	}
+	// A partitioned table that briefly had a listed name would be streamed under it until the next feed.
+	if at.leaf != 0 && at.lsn >= f.selectedAt && slices.Contains(f.absent, nameOf(rel)) {
+		f.lost.Store(&name)
+	}
+	return ""
 }
 
 func newVerified(m *tableState, rel *Relation) *verified {

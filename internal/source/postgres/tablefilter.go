@@ -16,6 +16,8 @@ type selection struct {
 	feed     *feed
 	decided  map[uint32]decision // by table OID
 	replaced map[tableName]bool  // see dropReplacedTables
+	// announced holds the position at which the stream last announced each partitioned table, by OID.
+	announced map[uint32]LSN
 }
 
 // decision caches the result for one Relation message.
@@ -23,8 +25,7 @@ type decision struct {
 	described *Relation
 	selected  *Relation // with its excluded columns flagged; nil if the table is not selected
 	lost      string    // the selected table whose rows arrive under this other name, if any
-	misnamed  string    // see selection.misnamed
-	nameGone  bool      // see selection.nameGone
+	stale     bool      // the table is partitioned, and lost the announced name before the feed opened
 }
 
 // selects reports whether a relation belongs to a table that the source lists, or that a pattern selected when the
@@ -37,38 +38,53 @@ func (s *selection) selects(rel *Relation) bool {
 	return f.byName[name] != nil || slices.Contains(f.absent, name) && !s.replaced[name]
 }
 
-// filter returns the relation to use for a change, or nil if the change must be skipped. If skipping it loses a row
-// of a selected table, filter also returns the name of that table.
-//
-// The name of a partitioned table can be out of date: PostgreSQL announces it with the first change of each partition,
-// and not again after a rename. For example, a feed that replays a change from before "alter table a rename to b" also
-// receives b's later changes as a's. They are skipped, and b gets a new snapshot if it is selected.
-func (s *selection) filter(ctx context.Context, rel *Relation, partitioned bool, at changePos) (selected *Relation, lost string, err error) {
+// filter returns the relation to use for a change, or nil if the change must be skipped. If the change belongs to a
+// selected table with another name, which therefore needs a new snapshot, filter also returns that name.
+func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (selected *Relation, lost string, err error) {
 	d := s.decided[rel.ID]
 	if d.described != rel {
-		d = decision{described: rel}
-		if !s.selects(rel) {
-			d.lost = s.owner(rel.ID)
-		} else if d.selected, err = s.feed.excluded.resolve(ctx, rel, at); err != nil {
+		if d, err = s.decide(ctx, rel, at); err != nil {
 			return nil, "", err
-		} else {
-			d.misnamed, d.nameGone = s.misnamed(rel, at), s.nameGone(rel)
 		}
 		s.decided[rel.ID] = d
 	}
-	if partitioned && d.misnamed != "" && !s.feed.snapshotIncludes(d.misnamed, at) {
-		d.lost = d.misnamed
-	} else if partitioned && d.nameGone && at.lsn >= s.feed.selectedAt {
-		return nil, "", nil
+	if selected = d.selected; d.stale && !s.acceptsStale(rel, at) {
+		selected = nil
 	}
-	if d.lost == "" {
-		return d.selected, "", nil
-	}
-	if s.feed.snapshotIncludes(d.lost, at) {
-		return nil, "", nil
+	if d.lost == "" || s.feed.snapshotIncludes(d.lost, at) {
+		return selected, "", nil
 	}
 	s.feed.lost.Store(&d.lost)
-	return nil, d.lost, nil
+	return selected, d.lost, nil
+}
+
+// decide compares a Relation message with the feed's tables.
+func (s *selection) decide(ctx context.Context, rel *Relation, at changePos) (d decision, err error) {
+	f := s.feed
+	d.described = rel
+	if !s.selects(rel) {
+		d.lost = s.owner(rel.ID)
+		return d, nil
+	}
+	if !f.connector.outbox && !f.hasTable(rel) { // an outbox's events do not depend on its name
+		announced, partitioned := s.announced[rel.ID]
+		d.lost, d.stale = s.owner(rel.ID), partitioned && announced < f.selectedAt
+	}
+	d.selected, err = f.excluded.resolve(ctx, rel, at)
+	return d, err
+}
+
+// acceptsStale reports whether a change may be captured under a name that its partitioned table has lost: if the table
+// that now has the name gets a snapshot that corrects it or, without such a table, if the change precedes the feed.
+//
+// PostgreSQL announces a partitioned table with the first change of each partition, and not again after a rename. For
+// example, a feed that replays a change from before "alter table a rename to b" also receives b's later changes as a's.
+func (s *selection) acceptsStale(rel *Relation, at changePos) bool {
+	f, name := s.feed, nameOf(rel)
+	if f.byName[name] == nil {
+		return at.lsn < f.selectedAt
+	}
+	return f.snapshotIncludes(name.String(), at)
 }
 
 // snapshotIncludes reports whether this feed takes a complete snapshot of a table that starts after the given position.
@@ -88,28 +104,4 @@ func (s *selection) owner(id uint32) string {
 		}
 	}
 	return ""
-}
-
-// misnamed returns the selected table that has the relation's OID and another name or, for a replayed change, its name
-// and another OID. It returns "" if there is none, and for an outbox, whose rows do not depend on its name.
-func (s *selection) misnamed(rel *Relation, at changePos) string {
-	f, name := s.feed, nameOf(rel)
-	named := f.byName[name]
-	if f.connector.outbox || named != nil && named.oid == oidOf(rel) {
-		return ""
-	}
-	if owner := s.owner(rel.ID); owner != "" {
-		return owner
-	}
-	if named != nil && at.lsn < f.selectedAt {
-		return name.String()
-	}
-	return ""
-}
-
-// nameGone reports whether a relation is a captured table whose name no longer existed when the feed opened.
-func (s *selection) nameGone(rel *Relation) bool {
-	f, name := s.feed, nameOf(rel)
-	was := f.checkpoint.Tables[name.String()]
-	return !f.connector.outbox && f.byName[name] == nil && was != nil && was.OID == oidOf(rel)
 }

@@ -3,13 +3,17 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/test/testkit"
 )
+
+const publishViaRoot = publishAll + " with (publish_via_partition_root = true)"
 
 func requirePublicationOptions(t *testing.T) {
 	t.Helper()
@@ -100,7 +104,7 @@ func TestRenamedPartitionedTable(t *testing.T) {
 		"swap_out_unselected": {fmt.Sprintf(swap, "former"), "former", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newExclusionFixture(t, "p", publishAll+" with (publish_via_partition_root = true)",
+			r := newExclusionFixture(t, "p", publishViaRoot,
 				fmt.Sprintf(create, "parts"), fmt.Sprintf(create, "next"))
 			r.others = []string{"public.parts*"}
 			r.configure("password")
@@ -138,7 +142,7 @@ func TestReplacedPartitionedTableConverges(t *testing.T) {
 	} {
 		for _, feed := range []string{"running", "closed"} {
 			t.Run(name+"_"+feed, func(t *testing.T) {
-				r := newReplica(t, fmt.Sprintf(create, "items", "first_leaf", 1)+publishAll+" with (publish_via_partition_root = true)")
+				r := newReplica(t, fmt.Sprintf(create, "items", "first_leaf", 1)+publishViaRoot)
 				if feed == "closed" {
 					r.close()
 				}
@@ -152,6 +156,80 @@ func TestReplacedPartitionedTableConverges(t *testing.T) {
 				r.expectEqual()
 			})
 		}
+	}
+}
+
+// Three tables exchange their names while they are written. The source lists items and peers, but not next.
+func TestSwappedTablesConverge(t *testing.T) {
+	for kind, create := range map[string]string{
+		"ordinary": "create table %[1]s(id int primary key, n int);",
+		"partitioned": `create table %[1]s(id int primary key, n int) partition by list (id);
+			create table %[1]s_1 partition of %[1]s for values in (1); create table %[1]s_2 partition of %[1]s for values in (2);
+			create table %[1]s_3 partition of %[1]s for values in (3); create table %[1]s_4 partition of %[1]s default;`,
+	} {
+		t.Run(kind, func(t *testing.T) {
+			names, setup := []string{"items", "peers", "next"}, ""
+			for _, name := range names {
+				setup += fmt.Sprintf(create, name)
+			}
+			r, random := newReplica(t, setup+publishViaRoot, "peers"), rand.New(rand.NewPCG(testkit.Seed(), 1))
+			exec := func(format string, args ...any) {
+				t.Logf(format, args...)
+				run(t, r.sql, fmt.Sprintf(format, args...))
+			}
+			write := func(name string) {
+				exec("insert into %s values (%d, %d) on conflict (id) do update set n = excluded.n", name, random.IntN(5), random.Int32())
+			}
+			const swap = "alter table %[1]s rename to tmp; alter table %[2]s rename to %[1]s; alter table tmp rename to %[2]s"
+			for range 16 {
+				if random.IntN(2) == 0 {
+					t.Log("close")
+					r.close()
+				}
+				if random.IntN(3) == 0 { // a snapshot for another reason
+					exec("alter table %s alter n type int using n / 2", names[random.IntN(2)])
+				}
+				pair := []any{"items", names[1+random.IntN(2)]}
+				exec(swap, pair...)
+				write(pair[random.IntN(2)].(string))
+				if random.IntN(4) > 0 { // the catalog then shows no trace of the swap
+					exec(swap, pair...)
+				}
+				r.check()
+				r.expectEqual()
+				for _, name := range names {
+					write(name)
+				}
+				r.check()
+				r.expectEqual()
+			}
+		})
+	}
+}
+
+// The source lists guests, which exists only between two checks. Its table then has a name that is not selected.
+func TestBrieflySelectedPartitionedTableIsNotCaptured(t *testing.T) {
+	for _, feed := range []string{"running", "closed"} {
+		t.Run(feed, func(t *testing.T) {
+			r := newReplica(t, narrowItems+publishViaRoot, "guests")
+			if feed == "closed" {
+				r.close()
+			}
+			run(t, r.sql, `create table guests(id int primary key, value text) partition by range (id);
+				create table leaf partition of guests default`)
+			run(t, r.sql, "insert into guests values (1, 'one')")
+			run(t, r.sql, "alter table guests rename to former")
+			r.check()
+			run(t, r.sql, "update former set value = 'secret'")
+			r.check()
+			for _, b := range r.commits {
+				for _, e := range b.Events {
+					if strings.Contains(string(e.Data), "secret") {
+						t.Errorf("captured %s in the topic %s", e.Data, e.Topic)
+					}
+				}
+			}
+		})
 	}
 }
 
@@ -209,6 +287,23 @@ func TestWritesToARenamedTableDoNotReconnect(t *testing.T) {
 	r.exec("alter table former rename to people")
 	r.mustCatchUp()
 	r.expectCaptured(`"name":"skipped"`)
+}
+
+// A pattern selects no partition, but the publication still streams a former table under its own name.
+func TestWritesToAnAttachedTableDoNotReconnect(t *testing.T) {
+	r := newExclusionFixture(t, "p", publishAll, "create table people(id int primary key, name text)",
+		"create table parent(id int primary key, name text) partition by range (id)")
+	r.others = []string{"public.peop*"}
+	r.configure("password")
+	r.mustCatchUp()
+	r.close()
+	r.exec("alter table parent attach partition people default")
+	r.mustCatchUp()
+	r.exec("insert into people values (1, 'one')")
+	r.mustCatchUp()
+	if name := r.feed.(*feed).lost.Load(); name != nil {
+		t.Fatalf("the feed is about to reconnect because of %s", *name)
+	}
 }
 
 // Changing a key makes the source fetch unchanged TOAST values from the table, which is ahead of the stream.

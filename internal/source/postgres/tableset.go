@@ -38,6 +38,12 @@ func (s *tableSet) names() []tableName {
 	return names
 }
 
+// hasTable reports whether a relation has the name and the OID of one of the set's tables.
+func (s *tableSet) hasTable(rel *Relation) bool {
+	t := s.byName[nameOf(rel)]
+	return t != nil && t.oid == oidOf(rel)
+}
+
 // unsupported returns the error for the first table that cannot be captured although it must be.
 func (s *tableSet) unsupported() error {
 	for _, t := range s.tables {

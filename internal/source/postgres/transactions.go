@@ -23,7 +23,7 @@ type txnAssembler struct {
 	// describe adds catalog information to a Relation message.
 	describe func(rel *Relation, modifiers []int32) error
 	// onPartition receives the Relation message of a table's partition, even if the change that follows is skipped.
-	onPartition func(table uint32, leaf *Relation)
+	onPartition func(table uint32, leaf *Relation, at LSN)
 	// filter selects tables and columns; see selection.filter.
 	filter func(*Relation, changePos) (selected *Relation, lost string, err error)
 	// prepare completes a change before it is translated; see pipeline.prepare.
@@ -108,7 +108,7 @@ func (t *txnAssembler) change(c *Change) error {
 		t.pos.leaf = 0
 	}
 	if t.pos.leaf != 0 && t.onPartition != nil {
-		t.onPartition(c.Relation.ID, t.relations[t.pos.leaf])
+		t.onPartition(c.Relation.ID, t.relations[t.pos.leaf], t.pos.lsn)
 	}
 	if t.covered || t.inParts() && t.changes <= t.part.Changes {
 		return nil
