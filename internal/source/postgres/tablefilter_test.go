@@ -233,6 +233,37 @@ func TestBrieflySelectedPartitionedTableIsNotCaptured(t *testing.T) {
 	}
 }
 
+// A key change makes the source read a large value from the table, whose name may by then be missing or another table's.
+func TestValueIsNotFetchedFromAnotherTable(t *testing.T) {
+	const tables = `create table items(id int primary key, note text); alter table items alter note set storage external;
+		insert into items values (1, repeat('x', 5000)); create table spare(like items including all);`
+	for name, c := range map[string]struct{ setup, meanwhile string }{
+		"missing":  {"", ""},
+		"no_row":   {"", "alter table spare rename to items"},
+		"same_key": {"insert into spare values (2, 'other');", "alter table spare rename to items"},
+	} {
+		for publication, create := range map[string]string{"own": "", "existing": "create publication p for table items, ticks"} {
+			t.Run(name+"_"+publication, func(t *testing.T) {
+				r := newReplica(t, tables+c.setup+create)
+				run(t, r.sql, "update items set id = 1") // the source caches the table's layout
+				r.stream()
+				run(t, r.sql, "update items set id = 2; alter table items rename to tmp; "+c.meanwhile)
+				for r.rows["2"] == nil {
+					b, err := r.next()
+					if err != nil { // the next feed receives the change again
+						r.close()
+						break
+					}
+					r.take(b)
+				}
+				run(t, r.sql, "drop table if exists items; alter table tmp rename to items")
+				r.check()
+				r.expectEqual()
+			})
+		}
+	}
+}
+
 func TestUnpublishedTableStopsSource(t *testing.T) {
 	requirePublicationOptions(t)
 	r := newExclusionFixture(t, "p", "create publication p for tables in schema public")

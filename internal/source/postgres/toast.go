@@ -38,8 +38,10 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 		return nil // the table was replaced or renamed, so a new snapshot follows
 	}
 	if !f.connector.publications.userManaged && !f.excluded.applies(c.Relation) {
-		_, err := f.fetch(ctx, t, c, missing, nil)
-		return err
+		if found, err := f.fetch(ctx, t, c, missing, nil); found || err != nil {
+			return err
+		}
+		return f.requireName(ctx, t)
 	}
 	if known := f.columnCache[t.oid]; known != nil {
 		if found, err := f.fetchCaptured(ctx, t, c, missing, known); found || err != nil {
@@ -51,7 +53,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 		_, err = f.fetchCaptured(ctx, t, c, missing, current)
 	}
 	if sqlState(err) == "42P01" {
-		err = nil
+		err = errNeedsSnapshot
 	} else if err != nil && !errors.Is(err, errNeedsSnapshot) {
 		return err
 	}
@@ -59,9 +61,18 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	return cmp.Or(ended, err)
 }
 
-// errNeedsSnapshot reports that only a snapshot can supply a value, because its column has been renamed or dropped
-// since, or because the text of the key may not identify its row.
+// errNeedsSnapshot reports that only a snapshot can supply a value, because its column or table has been renamed or
+// dropped since, or because the text of the key may not identify its row.
 var errNeedsSnapshot = errors.New("the value cannot be fetched")
+
+// requireName returns errNeedsSnapshot if a table has lost its name. It may have it again before the watcher looks.
+func (f *feed) requireName(ctx context.Context, t *table) error {
+	found, err := f.sql.query(ctx, "select to_regclass($1)::oid", t.quoted())
+	if err == nil && found[0][0] != t.oid {
+		return errNeedsSnapshot
+	}
+	return err
+}
 
 // publishedColumns caches which columns of a table are published, so that fetching a TOAST value needs no catalog
 // query.
@@ -144,15 +155,16 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	if len(where) == 0 {
 		return false, nil
 	}
+	where = append(where, literal(t.quoted())+"::regclass::oid = "+t.oid)
 	if l != nil {
 		params = append(params, l.fingerprint)
 		where = append(where, fmt.Sprintf("%s = $%d", fingerprintSQL(t), len(params)))
 	}
 	result := f.sql.ExecParams(ctx, "select "+strings.Join(names, ", ")+" from "+from+" where "+
 		strings.Join(where, " and "), paramsOf(params), nil, nil, nil).Read()
-	if sqlState(result.Err) == "42P01" || sqlState(result.Err) == "42703" && l != nil {
+	if sqlState(result.Err) == "42703" && l != nil {
 		return false, nil // the stream is behind a change of the table
-	} else if sqlState(result.Err) == "42703" {
+	} else if sqlState(result.Err) == "42703" || sqlState(result.Err) == "42P01" {
 		return false, errNeedsSnapshot
 	}
 	if result.Err == nil && len(result.Rows) == 0 && mayMiss {
