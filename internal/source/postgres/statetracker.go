@@ -200,7 +200,8 @@ func (v *verifier) verifyName(rel *Relation, at changePos) (lost string) {
 		f.lost.Store(&name)
 		return name
 	}
-	// A partitioned table that briefly had a listed name would be streamed under it until the next feed.
+	// A partitioned table that briefly had a listed name would be streamed under it until the next feed. For example,
+	// the listed table guests is created, written and renamed between two checks.
 	if at.leaf != 0 && at.lsn >= f.selectedAt && slices.Contains(f.absent, nameOf(rel)) {
 		f.lost.Store(&name)
 	}

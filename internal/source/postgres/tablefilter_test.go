@@ -264,6 +264,33 @@ func TestValueIsNotFetchedFromAnotherTable(t *testing.T) {
 	}
 }
 
+// The table leaves a pattern, and later has its former name again only between two checks.
+func TestBrieflyRestoredPartitionedTableIsNotCaptured(t *testing.T) {
+	for _, feed := range []string{"running", "closed"} {
+		t.Run(feed, func(t *testing.T) {
+			r := newExclusionFixture(t, "p", publishViaRoot,
+				"create table parts(id int primary key, value text) partition by range (id)",
+				"create table leaf partition of parts default")
+			r.others = []string{"public.parts*"}
+			r.configure("password")
+			r.mustCatchUp()
+			r.close()
+			r.exec("alter table parts rename to former")
+			r.mustCatchUp()
+			if feed == "closed" {
+				r.close()
+			}
+			r.exec("alter table former rename to parts; insert into parts values (1, 'one'); alter table parts rename to former")
+			r.mustCatchUp()
+			r.exec("update former set value = 'changed'")
+			r.mustCatchUp()
+			if all := strings.Join(r.lines(), "\n"); strings.Contains(all, "changed") {
+				t.Errorf("captured a change of the unselected table:\n%s", all)
+			}
+		})
+	}
+}
+
 func TestUnpublishedTableStopsSource(t *testing.T) {
 	requirePublicationOptions(t)
 	r := newExclusionFixture(t, "p", "create publication p for tables in schema public")
