@@ -38,10 +38,8 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 		return nil // the table was replaced or renamed, so a new snapshot follows
 	}
 	if !f.connector.publications.userManaged && !f.excluded.applies(c.Relation) {
-		if found, err := f.fetch(ctx, t, c, missing, nil); found || err != nil {
-			return err
-		}
-		return f.requireName(ctx, t)
+		_, err := f.fetch(ctx, t, c, missing, nil)
+		return err
 	}
 	if known := f.columnCache[t.oid]; known != nil {
 		if found, err := f.fetchCaptured(ctx, t, c, missing, known); found || err != nil {
@@ -64,15 +62,6 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 // errNeedsSnapshot reports that only a snapshot can supply a value, because its column or table has been renamed or
 // dropped since, or because the text of the key may not identify its row.
 var errNeedsSnapshot = errors.New("the value cannot be fetched")
-
-// requireName returns errNeedsSnapshot if a table has lost its name. It may have it again before the watcher looks.
-func (f *feed) requireName(ctx context.Context, t *table) error {
-	found, err := f.sql.query(ctx, "select to_regclass($1)::oid", t.quoted())
-	if err == nil && found[0][0] != t.oid {
-		return errNeedsSnapshot
-	}
-	return err
-}
 
 // publishedColumns caches which columns of a table are published, so that fetching a TOAST value needs no catalog
 // query.
@@ -133,6 +122,10 @@ func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing [
 	return f.fetch(ctx, t, c, captured, l)
 }
 
+// fetchSQL returns the columns of a row, a marker that is NULL if the row does not exist, and the OID of the table that
+// was read. A separate query for the OID could miss two tables that swap their names and swap them back.
+const fetchSQL = `select r.*, %[4]s::regclass::oid from (select) one left join (select %[1]s, true from %[2]s where %[3]s) r on true`
+
 // fetch reads the missing columns of a changed row from its table, and reports whether it found the row. If l is not
 // nil, it finds the row only if the table still has those columns.
 func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string, l *publishedColumns) (bool, error) {
@@ -155,28 +148,32 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	if len(where) == 0 {
 		return false, nil
 	}
-	where = append(where, literal(t.quoted())+"::regclass::oid = "+t.oid)
 	if l != nil {
 		params = append(params, l.fingerprint)
 		where = append(where, fmt.Sprintf("%s = $%d", fingerprintSQL(t), len(params)))
 	}
-	result := f.sql.ExecParams(ctx, "select "+strings.Join(names, ", ")+" from "+from+" where "+
-		strings.Join(where, " and "), paramsOf(params), nil, nil, nil).Read()
+	query := fmt.Sprintf(fetchSQL, strings.Join(names, ", "), from, strings.Join(where, " and "), literal(t.quoted()))
+	result := f.sql.ExecParams(ctx, query, paramsOf(params), nil, nil, nil).Read()
 	if sqlState(result.Err) == "42703" && l != nil {
 		return false, nil // the stream is behind a change of the table
 	} else if sqlState(result.Err) == "42703" || sqlState(result.Err) == "42P01" {
 		return false, errNeedsSnapshot
 	}
-	if result.Err == nil && len(result.Rows) == 0 && mayMiss {
-		return false, errNeedsSnapshot
-	}
-	if result.Err != nil || len(result.Rows) != 1 {
+	if result.Err != nil {
 		return false, result.Err
 	}
-	for i, value := range result.Rows[0] {
+	row := result.Rows[0]
+	values, found, oid := row[:len(missing)], row[len(missing)] != nil, string(row[len(missing)+1])
+	if oid != t.oid || !found && mayMiss {
+		return false, errNeedsSnapshot
+	}
+	if !found || len(result.Rows) > 1 {
+		return false, nil
+	}
+	for i, value := range values {
 		column := &c.Relation.Columns[slices.IndexFunc(c.Relation.Columns, func(c Column) bool { return c.Name == missing[i] })]
 		if fitsColumn(column, result.FieldDescriptions[i].DataTypeOID, value) {
-			c.Fill(missing[i:i+1], result.Rows[0][i:i+1])
+			c.Fill(missing[i:i+1], values[i:i+1])
 		}
 	}
 	return true, nil
