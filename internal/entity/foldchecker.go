@@ -305,10 +305,17 @@ func (c *FoldChecker) update(ctx context.Context, kind string, s *liveSample) {
 	case err == nil:
 		c.saved.Kinds[kind] = foldRecord{record.ID, typesHash(s.binding, topic), topic.End, digest}
 	case endsAudit(err): // the handler has left or is paused, and the record still describes it
+	case c.hasNewRemovals(ctx, s): // a sampled entity may have just been erased; the next update selects the states again
 	default: // another attempt would only repeat the exception in the application's log
 		c.saved.Kinds[kind] = foldRecord{ID: record.ID}
 		delete(c.samples, kind)
 	}
+}
+
+// hasNewRemovals reports whether events have been deleted since a sample was begun.
+func (c *FoldChecker) hasNewRemovals(ctx context.Context, s *liveSample) bool {
+	topic, err := c.o.Topic(ctx, s.binding.conf.Name)
+	return err == nil && topic.Removals != s.removals
 }
 
 // begin replaces a sample with an empty one.

@@ -86,8 +86,9 @@ const (
 
 // workspace has a node, the source of an application, and the model of the stored events.
 type workspace struct {
-	t    *testing.T
-	node *testcluster.Node
+	t      *testing.T
+	node   *testcluster.Node
+	limits entity.SampleLimits
 
 	folds  map[string]fold
 	delay  time.Duration                  // of each call of a fold
@@ -112,7 +113,7 @@ type process struct {
 func inWorkspace(t *testing.T, test func(*workspace)) {
 	testcluster.Run(t, func(t *testing.T) {
 		w := &workspace{
-			t: t, node: testcluster.NewNode(t, testcluster.DefaultConfig(t)),
+			t: t, node: testcluster.NewNode(t, testcluster.DefaultConfig(t)), limits: limits,
 			folds: map[string]fold{}, events: map[string]map[string][]change{},
 		}
 		for _, kind := range kinds {
@@ -134,7 +135,7 @@ func (w *workspace) startNode(m mode) {
 	w.node.Config.Refold = m != production
 	w.node.Options = []node.Option{node.WithViews(viewnode.Start)}
 	if m == sampling {
-		w.node.Options = append(w.node.Options, node.WithSampling(limits), node.WithTerminal(func(message string) {
+		w.node.Options = append(w.node.Options, node.WithSampling(w.limits), node.WithTerminal(func(message string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.messages = append(w.messages, message)

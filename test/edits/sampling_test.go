@@ -204,6 +204,27 @@ func TestSampleFollowsErasures(t *testing.T) {
 	})
 }
 
+// A large sample is computed in several rounds, so an erasure can remove entities that a later round needs.
+func TestErasureDuringSamplingKeepsTheSample(t *testing.T) {
+	inWorkspace(t, func(w *workspace) {
+		w.limits.States = 100
+		w.restartNode(sampling)
+		w.delay = 100 * time.Millisecond
+		w.startApp()
+		w.create("ticket", 80)
+		time.Sleep(time.Minute)
+
+		for _, key := range w.keys("ticket")[:40] {
+			w.erase("ticket", key)
+			time.Sleep(w.delay)
+		}
+		time.Sleep(time.Minute)
+		w.restartApp()
+		w.expectMessage("sampled states are unchanged; tables kept")
+		w.expectCurrent()
+	})
+}
+
 func TestChangedTypesCauseARebuild(t *testing.T) {
 	inWorkspace(t, func(w *workspace) {
 		w.populate()
