@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -180,6 +181,7 @@ func TestUnusableFileIsRebuilt(t *testing.T) {
 			wait(2 * time.Second)
 			n.want("v", "select sum(n) from v", "3")
 		}
+		synctest.Wait() // or the node can create a new file while the directory is being removed
 		c.must(os.RemoveAll(n.viewsDir()))
 		wait(2 * time.Second)
 		n.want("v", "select sum(n) from v", "3")
