@@ -25,7 +25,7 @@ type decision struct {
 	described *Relation
 	selected  *Relation // with its excluded columns flagged; nil if the table is not selected
 	lost      string    // the selected table whose rows arrive under this other name, if any
-	stale     bool      // the table is partitioned, and lost the announced name before the feed opened
+	stale     bool      // the table is partitioned, and may have lost the announced name
 }
 
 // selects reports whether a relation belongs to a table that the source lists, or that a pattern selected when the
