@@ -66,7 +66,7 @@ func pages(t *testing.T, names ...string) []page {
 	var found []page
 	for _, name := range names {
 		err := filepath.WalkDir(filepath.Join(root, name), func(path string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() && strings.HasPrefix(d.Name(), ".") && len(d.Name()) > 2 || d.Name() == "node_modules" {
+			if err != nil || d.IsDir() && isIgnored(d.Name()) {
 				return orSkip(err)
 			}
 			if !d.IsDir() && filepath.Ext(path) == ".md" {
@@ -83,6 +83,11 @@ func pages(t *testing.T, names ...string) []page {
 		t.Fatalf("no page in %v", names)
 	}
 	return found
+}
+
+// isIgnored reports whether a directory is hidden, or holds dependencies or release artifacts.
+func isIgnored(name string) bool {
+	return strings.HasPrefix(name, ".") && len(name) > 2 || name == "node_modules" || name == "dist"
 }
 
 func orSkip(err error) error {
