@@ -68,7 +68,8 @@ func (s *selection) decide(ctx context.Context, rel *Relation, at changePos) (d 
 	}
 	if !f.connector.outbox && !f.hasTable(rel) { // an outbox's events do not depend on its name
 		announced, partitioned := s.announced[rel.ID]
-		// If a table takes back a name that has left a pattern, the next feed captures it with a snapshot.
+		// For example, with the pattern parts*, a table was renamed from parts to former, and is written while it is
+		// briefly named parts again. If it keeps that name, the next feed captures it with a snapshot.
 		leftPattern := f.byName[nameOf(rel)] == nil && f.connector.matches(nameOf(rel))
 		d.lost, d.stale = s.owner(rel.ID), partitioned && (announced < f.selectedAt || leftPattern)
 	}
