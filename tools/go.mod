@@ -1,7 +1,7 @@
 // Pinned build and lint tools. Run one with: go tool -modfile=tools/go.mod NAME
 module github.com/gesta-db/gesta/tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	golang.org/x/vuln/cmd/govulncheck

@@ -10,7 +10,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged --shm-size 2g # the chaos tests need namespaces and mounts
     steps:
       - uses: actions/checkout@v5

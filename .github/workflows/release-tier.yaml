@@ -9,7 +9,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged --shm-size 2g # the packages are installed in namespaces and overlay mounts
     steps:
       - uses: actions/checkout@v5

@@ -9,7 +9,7 @@
 # For Goethe (docs/migration/goethe.md) or BKES (docs/migration/bkes.md), use --target goethe or --target bkes. For
 # Committed (docs/migration/committed.md), use --target committed.
 
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

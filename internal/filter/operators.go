@@ -95,7 +95,7 @@ func (c *binaryCall) Args() []interpreter.InterpretableV2 { return c.args }
 
 // Eval evaluates the call.
 func (c *binaryCall) Eval(vars interpreter.Activation) ref.Val {
-	return c.Exec(interpreter.AsFrame(vars))
+	return interpreter.EvalActivation(vars, c.Exec)
 }
 
 // Exec evaluates the call.
@@ -115,7 +115,7 @@ type nearestOf struct{ interpreter.InterpretableV2 }
 
 // Eval evaluates the operand.
 func (n nearestOf) Eval(vars interpreter.Activation) ref.Val {
-	return n.Exec(interpreter.AsFrame(vars))
+	return interpreter.EvalActivation(vars, n.Exec)
 }
 
 // Exec evaluates the operand.

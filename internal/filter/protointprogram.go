@@ -141,7 +141,7 @@ func searchedIn(operand, container interpreter.InterpretableV2) interpreter.Inte
 
 // Eval evaluates the operand.
 func (s *searchedValue) Eval(vars interpreter.Activation) ref.Val {
-	return s.Exec(interpreter.AsFrame(vars))
+	return interpreter.EvalActivation(vars, s.Exec)
 }
 
 // Exec evaluates the operand.

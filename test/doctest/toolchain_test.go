@@ -241,7 +241,7 @@ func TestReplacesUnsupportedGo(t *testing.T) {
 	for minor := 1; minor <= 30; minor++ {
 		release := fmt.Sprint("go1.", minor)
 		compiler.ReleaseTags = append(compiler.ReleaseTags, release)
-		if minor < 26 {
+		if minor < 27 {
 			continue // go.mod refuses these
 		}
 		supported, err := compiler.MatchFile(strings.TrimSpace(string(dependency)), "runtime_go1.20.go")
@@ -249,7 +249,7 @@ func TestReplacesUnsupportedGo(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := newBareMachine(t, func(name string) bool { return name == "tools/golang" })
-		f.publish(tarball(t, func(add func(string, []byte)) { add("go/bin/go", fakeGo("go1.26.8")) }))
+		f.publish(tarball(t, func(add func(string, []byte)) { add("go/bin/go", fakeGo("go1.27.4")) }))
 		for _, version := range []string{release + ".1", release + "rc1", "devel " + release + "-1a2b3c"} {
 			f.write(filepath.Join(f.path, "go"), fakeGo(version))
 			out, err := f.run("tools/golang")

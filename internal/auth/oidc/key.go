@@ -49,12 +49,12 @@ func readKeys(set []byte) (all []key, skipped int, err error) {
 // webKey holds the members of a JSON Web Key (RFC 7517) that are needed to verify signatures. The others, such as a
 // certificate chain, are not decoded, so that an error in them does not make the key unusable.
 type webKey struct {
-	Type       jwkset.KTY `json:"kty"`
+	Type       jwkset.Kty `json:"kty"`
 	ID         string     `json:"kid"`
 	Use        string     `json:"use"`
 	Operations []string   `json:"key_ops"`
 	Algorithm  string     `json:"alg"`
-	Curve      jwkset.CRV `json:"crv"`
+	Curve      jwkset.Crv `json:"crv"`
 	N, E, X, Y string
 }
 
@@ -70,7 +70,7 @@ func readKey(text []byte) (key, error) {
 		return key{}, errUnsupportedKey
 	}
 	parsed, err := jwkset.NewJWKFromMarshal(jwkset.JWKMarshal{KTY: w.Type, CRV: w.Curve, N: w.N, E: w.E, X: w.X, Y: w.Y},
-		jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+		jwkset.JWKReadOptions{})
 	if err != nil {
 		return key{}, err
 	}
