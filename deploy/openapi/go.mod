@@ -1,10 +1,10 @@
 module github.com/gesta-db/gesta/deploy/openapi
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/pb33f/libopenapi v0.45.2
-	github.com/pb33f/libopenapi-validator v0.17.0
+	github.com/pb33f/libopenapi v0.46.0
+	github.com/pb33f/libopenapi-validator v0.17.1
 )
 
 require (
