@@ -62,7 +62,7 @@ jobs:
           path: dist
       - uses: actions/setup-node@v5
         with:
-          node-version: 24 # trusted publishing needs npm 11.5.1
+          node-version: 26
       # The binaries come first. npm skips a missing optional dependency, and would install a launcher without one.
       - name: Publish the binaries, the launcher and the SDK
         run: |

@@ -12,7 +12,7 @@ import (
 func (r *release) buildSDKs() error {
 	cmd := exec.Command(filepath.Join(r.root, "tools", "sdk"), "package", r.to)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("cannot build the SDKs, which needs Python 3.11, Node 20.19, JDK 17 and Maven: %w\n%s", err, out)
+		return fmt.Errorf("cannot build the SDKs, which needs Python 3.15, Node 26, JDK 25 and Maven 3.10: %w\n%s", err, out)
 	}
 	files, err := filepath.Glob(filepath.Join(r.to, "gestadb-*"))
 	for _, file := range files {
