@@ -88,17 +88,9 @@ func (k *RetentionPolicy) CompactionDelay() time.Duration {
 
 // StateType returns the snapshot type and version in State, or zero values if it is empty.
 func (k *RetentionPolicy) StateType() (name string, version uint32) {
-	name, number, _ := cutLast(k.State, "/")
+	name, number, _ := strings.CutLast(k.State, "/")
 	n, _ := strconv.ParseUint(number, 10, 32) // already validated
 	return name, uint32(n)
-}
-
-// cutLast is like strings.Cut, but cuts at the last occurrence of at.
-func cutLast(text, at string) (before, after string, found bool) {
-	if i := strings.LastIndex(text, at); i >= 0 {
-		return text[:i], text[i+len(at):], true
-	}
-	return text, "", false
 }
 
 func (k *RetentionPolicy) check(report reportFunc) {

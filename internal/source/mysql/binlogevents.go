@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -227,21 +226,6 @@ func readEvent(r io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("reading a compressed transaction: %w", err)
 	}
 	return raw.Bytes(), nil
-}
-
-// uuidOf formats the 16-byte server UUID of a MySQL GTID.
-func uuidOf(sid []byte) string {
-	b := make([]byte, 36)
-	at := 0
-	for i, n := range []int{4, 2, 2, 2, 6} {
-		if i > 0 {
-			b[at] = '-'
-			at++
-		}
-		at += hex.Encode(b[at:], sid[:n])
-		sid = sid[n:]
-	}
-	return string(b)
 }
 
 // domainOf returns the source ID of a MariaDB replication domain.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"uuid"
 )
 
 // identifyBinary determines the type of a column that MariaDB's binlog shows as binary(length). It returns false if
@@ -22,7 +23,7 @@ func (c *column) identifyBinary(length int, declared string) bool {
 func appendMariaDBType(to []byte, typ string, value []byte) ([]byte, error) {
 	switch {
 	case typ == "uuid" && len(value) == 16:
-		return fmt.Appendf(to, "%x-%x-%x-%x-%x", value[:4], value[4:6], value[6:8], value[8:10], value[10:]), nil
+		return uuid.UUID(value).AppendText(to)
 	case typ == "inet4" && len(value) == 4:
 		return netip.AddrFrom4([4]byte(value)).AppendTo(to), nil
 	case typ == "inet6" && len(value) == 16:

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -126,7 +127,7 @@ func (t *txnAssembler) beginMySQL(h *replication.EventHeader, e *replication.GTI
 	if len(e.SID) != 16 || e.GNO < 1 {
 		return errMalformed(errors.New("invalid GTID"))
 	}
-	sourceID := uuidOf(e.SID)
+	sourceID := uuid.UUID(e.SID).String()
 	if tag := e.Tag.String(); tag != "" {
 		sourceID += ":" + tag
 	}

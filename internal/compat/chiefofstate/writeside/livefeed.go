@@ -2,9 +2,8 @@ package writeside
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
+	"uuid"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -40,12 +39,7 @@ type liveFeed struct {
 }
 
 // newUUID returns a random UUID for use as a subscription ID.
-func newUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func newUUID() string { return uuid.NewV4().String() }
 
 // subscribe calls send for each new event of an entity, or of all entities if entity is empty. It calls onReady once no
 // later event can be missed. It returns nil if the subscription is canceled by ID.

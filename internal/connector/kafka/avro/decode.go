@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 	"unicode/utf8"
+	"uuid"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/connector/kafka/decimal"
@@ -197,7 +198,7 @@ func (d *decoder) binary(s *Schema) *Error {
 		}
 		return d.decimal(unscaled, scale)
 	case logicalUUID:
-		d.out = fmt.Appendf(d.out, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+		d.out = fmt.Appendf(d.out, `"%s"`, uuid.UUID(b))
 	case logicalDuration:
 		d.out = append(d.out, '{')
 		for i, name := range durationFields {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"uuid"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -26,7 +27,7 @@ func (id SchemaID) String() string {
 	if id.number != 0 {
 		return strconv.Itoa(int(id.number))
 	}
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id.guid[:4], id.guid[4:6], id.guid[6:8], id.guid[8:10], id.guid[10:])
+	return uuid.UUID(id.guid).String()
 }
 
 func (id SchemaID) path() string {
