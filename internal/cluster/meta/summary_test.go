@@ -33,30 +33,30 @@ func applying(kind, name, spec string) command {
 func commandsFor(name string) (changes, deletions []command) {
 	used, applied := name+"-used", name+"-applied"
 	return []command{
-			{CreateTopic: &Topic{Name: name, Shard: firstShard}},
-			{CreateTopic: &Topic{Name: used}, Layout: &Layout{Partitions: 2}, Recreate: true},
-			{UseTopics: []string{used}},
-			{SetCursor: &setCursor{Cursor: Cursor{Name: name, Position: "p"}}},
-			applying(resource.KindTopic, applied, `{}`),
-			applying(resource.KindSchema, name, `{"topic":"`+name+`","type":"A"}`),
-			applying(resource.KindSubscription, name, `{"topic":"a"}`),
-			applying(resource.KindSubscription, name, `{"topic":"b"}`),
-			{Pause: &pause{Refs: []ref{{resource.KindSubscription, name}}, On: true}},
-			{Access: &authz.Change{Issue: &authz.IssuedToken{Name: name}}},
-			{Access: &authz.Change{Rotate: &authz.Rotation{Name: name, Overlap: time.Hour}, Time: time.Unix(1, 0).UTC()}},
-			{Access: &authz.Change{Block: &authz.Block{Subject: name}}},
-		}, []command{
-			{DeleteTopic: &name},
-			{DeleteTopic: &applied},
-			{DropTopic: &used},
-			{CloseTopic: &topicOnShard{used, 1}},
-			{CloseTopic: &topicOnShard{used, 2}},
-			{DeleteCursor: &name},
-			{DeleteResource: &resourceDeletion{Ref: ref{resource.KindSchema, name}}},
-			{DeleteResource: &resourceDeletion{Ref: ref{resource.KindSubscription, name}}},
-			{Access: &authz.Change{Revoke: &name}},
-			{Access: &authz.Change{Unblock: &name}},
-		}
+		{CreateTopic: &Topic{Name: name, Shard: firstShard}},
+		{CreateTopic: &Topic{Name: used}, Layout: &Layout{Partitions: 2}, Recreate: true},
+		{UseTopics: []string{used}},
+		{SetCursor: &setCursor{Cursor: Cursor{Name: name, Position: "p"}}},
+		applying(resource.KindTopic, applied, `{}`),
+		applying(resource.KindSchema, name, `{"topic":"`+name+`","type":"A"}`),
+		applying(resource.KindSubscription, name, `{"topic":"a"}`),
+		applying(resource.KindSubscription, name, `{"topic":"b"}`),
+		{Pause: &pause{Refs: []ref{{resource.KindSubscription, name}}, On: true}},
+		{Access: &authz.Change{Issue: &authz.IssuedToken{Name: name}}},
+		{Access: &authz.Change{Rotate: &authz.Rotation{Name: name, Overlap: time.Hour}, Time: time.Unix(1, 0).UTC()}},
+		{Access: &authz.Change{Block: &authz.Block{Subject: name}}},
+	}, []command{
+		{DeleteTopic: &name},
+		{DeleteTopic: &applied},
+		{DropTopic: &used},
+		{CloseTopic: &topicOnShard{used, 1}},
+		{CloseTopic: &topicOnShard{used, 2}},
+		{DeleteCursor: &name},
+		{DeleteResource: &resourceDeletion{Ref: ref{resource.KindSchema, name}}},
+		{DeleteResource: &resourceDeletion{Ref: ref{resource.KindSubscription, name}}},
+		{Access: &authz.Change{Revoke: &name}},
+		{Access: &authz.Change{Unblock: &name}},
+	}
 }
 
 // newCatalog returns the catalog of a cluster with two shards, and a function that applies a command to it.
