@@ -30,6 +30,9 @@ inputs:
       - gesta.v1.Lookups
       - gesta.v1.Cluster.Status
       - gesta.v1.Node.Status
+      # buf skips a file unless one of its types is listed, and these two files have no methods.
+      - gesta.v1.ConsumeRequest
+      - gesta.v1.Event
 plugins:
   - local: protoc-gen-es
     out: src/gen
