@@ -18,6 +18,8 @@ export default defineConfig(
     rules: {
       "@typescript-eslint/no-confusing-void-expression": "off",
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
+      // Node.js 20 has Symbol.dispose, but lacks the rest of the library esnext.disposable.
+      "no-restricted-globals": ["error", "AsyncDisposableStack", "DisposableStack", "SuppressedError"],
     },
   },
   // The overview defines an entity that another process would serve.

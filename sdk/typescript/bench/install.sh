@@ -12,7 +12,7 @@ if ! cmp -s package-lock.json node_modules/.installed; then
   cp package-lock.json node_modules/.installed
 fi
 npx tsc
-npx tsc --target es2023 --module nodenext --noCheck --rootDir . --outDir build bench/application.ts
+npx tsc --ignoreConfig --target es2023 --module nodenext --noCheck --rootDir . --outDir build bench/application.ts
 cat >"$dir/application-typescript" <<'END'
 #!/bin/sh
 exec node "$(dirname "$0")/.typescript/build/bench/application.js" "$@"

@@ -77,12 +77,12 @@ function newScan(field: string, typed: boolean, report: Report): Scan {
 }
 
 /** Encodes a value. `field` is its path, for error messages. Dates and bigints become strings. */
-export function encode(value: unknown, field: string, report: Report = refuse): Payload {
+export function encode(value: unknown, field: string, report = refuse): Payload {
   return stringify(value, newScan(field, false, report));
 }
 
 /** Encodes a value that a schema will read, without checking the result. */
-export function encodeTyped(value: unknown, field: string, report: Report = refuse): Payload {
+export function encodeTyped(value: unknown, field: string, report = refuse): Payload {
   return stringify(value, newScan(field, true, report));
 }
 
@@ -257,7 +257,7 @@ export interface Encoding {
  * Encodes the input of a schema and decodes it again, or throws `invalid`. Reports where the result differs from what
  * the schema returns for the value itself.
  */
-export function encodeAs(schema: Schema, value: unknown, field: string, report: Report = refuse): Encoding {
+export function encodeAs(schema: Schema, value: unknown, field: string, report = refuse): Encoding {
   const message = protoOf(schema)?.roundTrip(value, field);
   if (message) return { input: message.decoded, ...message }; // there is nothing to normalize
   const input = normalize(schema, value, field);

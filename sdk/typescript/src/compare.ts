@@ -16,7 +16,9 @@ export function className(value: object): string {
 }
 
 /** Reports whether a value is an array or an object without a class. */
-export function isPlain(value: unknown): value is Members {
+export function isPlain(value: Members): boolean; // a type guard would narrow a Date that fails the check to never
+export function isPlain(value: unknown): value is Members;
+export function isPlain(value: unknown): boolean {
   return isObject(value) && (Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype || className(value) === "Object");
 }
 

@@ -112,7 +112,7 @@ export class Park extends Error {
 }
 
 /** Rejects a command. Return or throw the result in `decide`; the caller gets the error code `rejected`. */
-export function reject(code: string, message: string = code, details: Readonly<Record<string, string | number | bigint | boolean>> = {}): Rejection {
+export function reject(code: string, message = code, details: Readonly<Record<string, string | number | bigint | boolean>> = {}): Rejection {
   if (typeof code !== "string") throw invalid("code", "must be a string");
   return new Rejection(code, message, Object.fromEntries(Object.entries(details).map(([name, value]) => [name, String(value)])));
 }
@@ -136,6 +136,7 @@ export function invalid(field: string, problem: string, cause?: unknown): GestaE
 /** Returns the message of a thrown value, which need not be an Error. */
 export function messageOf(thrown: unknown): string {
   try {
+    // eslint-disable-next-line @typescript-eslint/no-deprecated -- Node.js 20 lacks the replacement, Error.isError
     return String(thrown instanceof Error || types.isNativeError(thrown) ? (thrown.message as unknown) : thrown);
   } catch {
     return "unknown error";

@@ -52,12 +52,12 @@ export class GestaDialect implements Dialect {
 
   createIntrospector(): DatabaseIntrospector {
     const getTables = async (): Promise<TableMetadata[]> => (await this.#client.tables()).map(metadataOf);
-    return {
+    const introspector = {
       getSchemas: () => Promise.resolve([]),
       getTables,
-      // eslint-disable-next-line @typescript-eslint/no-deprecated -- the interface still requires it
-      getMetadata: async () => ({ tables: await getTables() }),
+      getMetadata: async () => ({ tables: await getTables() }), // only Kysely 0.28 and earlier have this method
     };
+    return introspector;
   }
 }
 
@@ -85,6 +85,7 @@ function metadataOf(table: Table): TableMetadata {
   return {
     name: table.name,
     isView: table.topic !== "",
+    isForeign: false,
     columns: table.columns.map((column) => ({
       name: column.name,
       dataType: column.type || column.observedType,

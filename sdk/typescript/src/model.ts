@@ -436,7 +436,7 @@ export class Model {
   }
 
   /** Is like `readState`, for a state that `decide` and `fold` will receive. It has the initial state's containers. */
-  loadState(snapshot: Snapshot, reportLoss: Report = ignore): unknown {
+  loadState(snapshot: Snapshot, reportLoss = ignore): unknown {
     return this.#withContainers(this.readState(snapshot), reportLoss);
   }
 

@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 
 import { create } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Client, entity, reject, retryAfter, send, timer } from "gestadb";
 import { given, server } from "gestadb/testing";
 import * as v from "valibot";
@@ -109,14 +109,14 @@ test("an event is stored with its defaults and normalized values, and no transfo
   }
 });
 
-test("the fields of an event are normalized independently, and a random default is stored", () => {
+test("the fields of an event are normalized independently, and a random default is stored", async () => {
   const property = fc.property(fc.array(fc.nat(zodCases.length - 1), { maxLength: 6 }), (chosen) => {
     const column = (n) => Object.fromEntries(chosen.map((c, i) => [`f${i}`, zodCases[c][n]]));
     const { json, paths } = store(z.object({ id: z.string().default(randomUUID), ...column(0) }), column(1));
     assert.equal(json.id.length, 36);
     assert.deepEqual([json, paths], [{ id: json.id, ...column(2) }, []]);
   });
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
 test("the test kit accepts an event with or without its defaults", () => {
@@ -204,7 +204,7 @@ test("a state whose JSON lacks data is returned on request, but is not a snapsho
   assert.ok(kindOf(z.unknown(), { state }).model.readState(decisions[1].outcome.value.state) instanceof Hidden);
 });
 
-test("a decide that modifies the state and produces no events leaves no trace", () => {
+test("a decide that modifies the state and produces no events leaves no trace", async () => {
   const mutations = [(s) => s.items.push(-1), (s) => s.seen.add(-1), (s) => s.at.setTime(-1), (s) => (s.extra = undefined), () => undefined];
   const endings = [() => reject("no"), () => retryAfter(1), () => assert.fail(), () => ({ reply: NaN }), () => ({})];
   const after = (n) => ({ items: [...Array(n).keys()], seen: new Set(Array(n).keys()), at: new Date(0) });
@@ -245,7 +245,7 @@ test("a decide that modifies the state and produces no events leaves no trace", 
     for (const [state, revision] of received) assert.deepEqual(state, after(revision));
   };
   const property = fc.property(fc.array(fc.array(step, { maxLength: 4 })), fc.constantFrom(3, "never"), fc.constant(0), run);
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
   run([[null, null, [4, 0]], [null]], "never", 600_000);
   assert.equal(reloads, 0);
   run([[null, null, [0, 0], null], [null]], "never", 600_000);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { type as ark } from "arktype";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { z } from "zod";
 import * as mini from "zod/mini";
@@ -83,9 +83,9 @@ const libraries = {
 };
 
 /** Returns a random object schema, and the generator of its values. */
-function randomType(s, seed) {
+async function randomType(s, seed) {
   let draws = seed * 1000;
-  const draw = (arbitrary) => fc.sample(fc.noBias(arbitrary), { seed: draws++, numRuns: 2 })[1];
+  const draw = async (arbitrary) => (await fc.sample(fc.noBias(arbitrary), { seed: draws++, numRuns: 2 }))[1];
   const keys = fc.constantFrom("x", "y");
 
   const scalars = {
@@ -107,44 +107,44 @@ function randomType(s, seed) {
     set: () => [s.set(s.boolean()), fc.array(fc.boolean()).map((items) => new Set(items))],
     map: () => [s.map(s.boolean()), fc.array(fc.tuple(keys, fc.boolean())).map((entries) => new Map(entries))],
     object: ({ depth }) => object(depth - 1, "only"),
-    union: ({ depth }) => {
-      const members = [object(depth - 1, "left"), object(depth - 1, "right")];
+    union: async ({ depth }) => {
+      const members = [await object(depth - 1, "left"), await object(depth - 1, "right")];
       return [s.union(members.map(([schema]) => schema)), fc.oneof(...members.map(([, values]) => values))];
     },
   };
 
-  function any(depth) {
+  async function any(depth) {
     const choices = { ...scalars, ...(depth > 0 && containers) };
-    const name = draw(fc.constantFrom(...Object.keys(choices).filter((choice) => s[choice])));
-    const [inner, values] = name in containers ? any(depth - 1) : [];
-    const min = draw(fc.nat(2));
-    return choices[name]({ inner, values, depth, min, max: min + 1 + draw(fc.nat(1)) });
+    const name = await draw(fc.constantFrom(...Object.keys(choices).filter((choice) => s[choice])));
+    const [inner, values] = name in containers ? await any(depth - 1) : [];
+    const min = await draw(fc.nat(2));
+    return choices[name]({ inner, values, depth, min, max: min + 1 + await draw(fc.nat(1)) });
   }
 
-  function object(depth, tag) {
-    const [a, b, c] = [any(depth), any(depth), any(0)];
-    const schema = s.object({ tag: s.literal(tag), a: a[0], b: s.optional(b[0]), c: s.defaulted(c[0], draw(c[1])) });
+  async function object(depth, tag) {
+    const [a, b, c] = [await any(depth), await any(depth), await any(0)];
+    const schema = s.object({ tag: s.literal(tag), a: a[0], b: s.optional(b[0]), c: s.defaulted(c[0], await draw(c[1])) });
     const fields = { tag: fc.constant(tag), a: a[1], b: b[1], c: c[1] };
     return [schema, fc.record(fields, { requiredKeys: ["tag", "a"], noNullPrototype: true })];
   }
 
-  const [schema, values] = object(3, "root");
+  const [schema, values] = await object(3, "root");
   return { schema: s.root?.(schema) ?? schema, values };
 }
 
 for (const [name, library] of Object.entries(libraries)) {
-  test(`declarations of ${name} agree with the codec`, () => {
+  test(`declarations of ${name} agree with the codec`, async () => {
     for (let seed = 1; seed <= 40; seed++) {
-      const { schema, values } = randomType(library, seed);
+      const { schema, values } = await randomType(library, seed);
       const declared = expand(declaredType(schema));
       const context = (json) => `seed ${seed}: ${json} in ${JSON.stringify(declared)}`;
-      for (const value of fc.sample(values, { seed, numRuns: 10 })) {
+      for (const value of await fc.sample(values, { seed, numRuns: 10 })) {
         const command = encodeAs(schema, value, "data");
         for (const { payload } of [command, normalizeEvent(schema, command, "data", assert.ifError)]) {
           assert.ok(isValid(declared, JSON.parse(payload.data)), context(payload.data));
         }
       }
-      for (const json of fc.sample(validJson(declared), { seed, numRuns: 10 })) {
+      for (const json of await fc.sample(validJson(declared), { seed, numRuns: 10 })) {
         const data = Buffer.from(JSON.stringify(json));
         assert.doesNotThrow(() => decodeAs(schema, { contentType: "application/json", data }, "data"), context(data));
       }

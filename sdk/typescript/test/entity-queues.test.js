@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { EntityQueues } from "../dist/entity-queues.js";
 import { Entities } from "../dist/gen/gesta/v1/entities_pb.js";
@@ -29,7 +29,7 @@ function hold(queues, entity, weight, onAdmission) {
 
 test("entities are admitted independently, in order and within the limit", async () => {
   const step = fc.record({ entity: fc.constantFrom(..."abcd"), weight: fc.constantFrom(600, 6000, 1e6), ends: fc.nat(80) });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 150 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 150 }), async (steps) => {
     const queues = new EntityQueues();
     const order = { a: [], b: [], c: [], d: [] };
     const all = [];

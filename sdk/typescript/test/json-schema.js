@@ -1,6 +1,6 @@
 // Interprets the subset of JSON Schema that builds declare, independently of the SDK.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const dates = fc.date({ min: new Date(0), max: new Date("2100-01-01"), noInvalidDate: true });
 

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import timers from "node:timers";
 
 import * as grpc from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GestaError } from "gestadb";
 import { server } from "gestadb/testing";
 
@@ -186,7 +186,7 @@ test("on a real node, a repeated statement has the same outcomes as a new one", 
   const outcome = (text, params) =>
     node.client.query(text, params).catch(({ code, message, details }) => ({ code, message, details }));
   const inputs = fc.tuple(fc.constantFrom(1, 2, 3, 100, 600), fc.constantFrom("1", "[2]", "{", null));
-  const cases = fc.sample(inputs, { seed: 1, numRuns: 30 });
+  const cases = await fc.sample(inputs, { seed: 1, numRuns: 30 });
   const expected = await Promise.all(cases.map((params, i) => outcome(`${sql} -- ${i}`, params)));
   await outcome(sql, [1, null]);
   assert.deepEqual(await Promise.all(cases.map((params) => outcome(sql, params))), expected);

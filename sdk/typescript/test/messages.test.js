@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { create, fromBinary, ScalarType, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { ExecuteRequestSchema, ExecuteResponseSchema } from "../dist/gen/gesta/v1/entities_pb.js";
 import { AppendRequestSchema, AppendResponseSchema, ErrorSchema } from "../dist/gen/gesta/v1/log_pb.js";
@@ -38,7 +38,7 @@ function messages(schema) {
 }
 
 for (const schema of [AppendRequestSchema, AppendResponseSchema, ExecuteRequestSchema, ExecuteResponseSchema, ErrorSchema, ServerFrameSchema, ResultSchema]) {
-  test(`${schema.name} is encoded and decoded as by the library`, () => {
+  test(`${schema.name} is encoded and decoded as by the library`, async () => {
     const property = fc.property(messages(schema), (message) => {
       const expected = Buffer.from(toBinary(schema, create(schema, message)));
       const encoded = encodeMessage(schema, message);
@@ -47,6 +47,6 @@ for (const schema of [AppendRequestSchema, AppendResponseSchema, ExecuteRequestS
       const unknownField = Buffer.of(0xf8, 0x07, 0x01);
       assert.deepEqual(decodeMessage(schema, Buffer.concat([expected, unknownField])), fromBinary(schema, expected));
     });
-    fc.assert(property, { seed: 1, numRuns: 40 });
+    await fc.assert(property, { seed: 1, numRuns: 40 });
   });
 }

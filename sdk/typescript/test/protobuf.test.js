@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { create, toJson } from "@bufbuild/protobuf";
 import { DurationSchema, FloatValueSchema, Int64ValueSchema, StructSchema, TimestampSchema } from "@bufbuild/protobuf/wkt";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { entity, reject, send } from "gestadb";
 import { protobuf } from "gestadb/protobuf";
 import { given, server, world } from "gestadb/testing";
@@ -43,7 +43,7 @@ const fields = {
   metadata: fc.dictionary(fc.stringMatching(/^[a-c0-9]{0,2}$/), fc.string(), { noNullPrototype: true }),
   time: fc.record({ seconds: fc.bigInt(0n, 2n ** 35n) }),
 };
-const samples = [{}, ...fc.sample(fc.record(fields, { requiredKeys: [] }), { seed: 1, numRuns: 20 })];
+const samples = [{}, ...(await fc.sample(fc.record(fields, { requiredKeys: [] }), { seed: 1, numRuns: 20 }))];
 
 test("random messages keep their values through commands, events, snapshots and the server's JSON", async (t) => {
   const logger = memoryLogger();

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { create } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { entity, reject } from "gestadb";
 import { given } from "gestadb/testing";
 import * as v from "valibot";
@@ -217,21 +217,21 @@ function compareWithFold(style, steps, lib, depth) {
 const stepsOf = (actions, keys) => fc.array(fc.tuple(fc.constantFrom(...actions), fc.constantFrom(...keys)));
 
 for (const [name, style] of Object.entries(restored)) {
-  test(`${name} survives snapshots and commands without effect`, () => {
+  test(`${name} survives snapshots and commands without effect`, async () => {
     const steps = stepsOf(["Add", "Add", "Add", "reload", "reload", "Reject", "Fail"], ["a", "A", "b", "c", "1"]);
     const run = (...args) => assert.deepEqual(compareWithFold(style, ...args), []);
-    fc.assert(fc.property(steps, fc.constantFrom(z, v), fc.nat(2), run), { seed: 1, numRuns: 20 });
+    await fc.assert(fc.property(steps, fc.constantFrom(z, v), fc.nat(2), run), { seed: 1, numRuns: 20 });
     given(kindOf(style), { type: "Added", data: "a" }).when({ type: "Add", data: "B" }).when({ type: "Show", data: "" });
   });
 }
 
 for (const [name, style] of Object.entries(lossy)) {
-  test(`${name} causes one warning, and survives commands without effect`, () => {
+  test(`${name} causes one warning, and survives commands without effect`, async () => {
     const run = (steps) => {
       const warnings = compareWithFold(style, [["Add", "b"], ["Add", "a"], ...steps]);
       assert.deepEqual(warnings.map((line) => line.split(": ")[1]), [style.path ?? "state.x"]);
     };
-    fc.assert(fc.property(stepsOf(["Add", "Reject", "Fail"], ["a", "b"]), run), { seed: 1, numRuns: 10 });
+    await fc.assert(fc.property(stepsOf(["Add", "Reject", "Fail"], ["a", "b"]), run), { seed: 1, numRuns: 10 });
   });
 }
 

@@ -8,7 +8,7 @@ import net from "node:net";
 import { describe, test } from "node:test";
 
 import * as grpc from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GestaError } from "gestadb";
 
 import { Entities } from "../dist/gen/gesta/v1/entities_pb.js";
@@ -85,7 +85,7 @@ test("a stalled kind delays no other, and its canceled commands are withdrawn or
 
 test("a window admits commands in order and within its limit, whichever are canceled", async () => {
   const commands = fc.array(fc.record({ weight: fc.integer({ min: 1, max: 4 << 20 }), canceled: fc.boolean() }));
-  const property = fc.asyncProperty(commands, async (all) => {
+  const property = fc.property(commands, async (all) => {
     const windows = new Windows();
     let used = 0;
     let last = -1;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { entity, reject, timer } from "gestadb";
 import { given, world } from "gestadb/testing";
 import * as v from "valibot";
@@ -72,8 +72,8 @@ function typesIn(lib, ambiguous) {
 }
 
 for (const [name, lib] of Object.entries({ zod: z, valibot: v })) {
-  test(`${name}: generated values survive commands, timers, events and snapshots`, () => {
-    check(typesIn(lib, false), ({ schema, value }) => {
+  test(`${name}: generated values survive commands, timers, events and snapshots`, async () => {
+    await check(typesIn(lib, false), ({ schema, value }) => {
       const w = world();
       const boxes = w.add(box(schema));
       boxes.when("k", { type: "Later", data: value });
@@ -85,9 +85,9 @@ for (const [name, lib] of Object.entries({ zod: z, valibot: v })) {
     }, 150);
   });
 
-  test(`${name}: an ambiguous value is unchanged or refused`, () => {
+  test(`${name}: an ambiguous value is unchanged or refused`, async () => {
     const counts = { unchanged: 0, refused: 0 };
-    check(typesIn(lib, true), ({ schema, value }) => {
+    await check(typesIn(lib, true), ({ schema, value }) => {
       let payload;
       try {
         ({ payload } = encodeAs(schema, value, "data"));
@@ -131,18 +131,18 @@ for (const [name, lib] of Object.entries({ zod: z, valibot: v })) {
   });
 }
 
-test("JSON values are stored as JSON.stringify writes them, and read back without a schema", () => {
-  check(fc.jsonValue(), (value) => {
+test("JSON values are stored as JSON.stringify writes them, and read back without a schema", async () => {
+  await check(fc.jsonValue(), (value) => {
     const payload = encode(value, "data");
     assert.equal(Buffer.from(payload.data).toString(), JSON.stringify(value));
     assert.deepEqual(decode(payload), JSON.parse(JSON.stringify(value)));
   });
 });
 
-test("numbers that another language wrote keep their digits", () => {
+test("numbers that another language wrote keep their digits", async () => {
   const schema = z.object({ id: z.bigint(), amount: z.coerce.string(), ratio: z.number(), other: z.unknown() });
   const { parseEvent } = box(schema);
-  check(fc.tuple(fc.bigInt({ min: -(2n ** 64n), max: 2n ** 64n }), fc.bigInt({ min: 10n ** 15n, max: 10n ** 22n })), ([id, digits]) => {
+  await check(fc.tuple(fc.bigInt({ min: -(2n ** 64n), max: 2n ** 64n }), fc.bigInt({ min: 10n ** 15n, max: 10n ** 22n })), ([id, digits]) => {
     const amount = `1.${digits}1`;
     const payload = json(`{"id":${id},"amount":${amount},"ratio":${amount},"other":${amount}}`);
     const want = { id, amount, ratio: Number(amount), other: Number(amount) };
