@@ -31,7 +31,7 @@ export class GestaDialect implements Dialect {
   }
 
   createAdapter(): DialectAdapter {
-    return new SqliteAdapter();
+    return new ConcurrentAdapter();
   }
 
   createQueryCompiler(): QueryCompiler {
@@ -58,6 +58,16 @@ export class GestaDialect implements Dialect {
       getMetadata: async () => ({ tables: await getTables() }), // only Kysely 0.28 and earlier have this method
     };
     return introspector;
+  }
+}
+
+/**
+ * With SQLite's own adapter, Kysely 0.29 allows one connection at a time. A slow statement would then delay all others,
+ * and a statement inside a loop over `stream()` would wait forever.
+ */
+class ConcurrentAdapter extends SqliteAdapter {
+  override get supportsMultipleConnections(): boolean {
+    return true;
   }
 }
 

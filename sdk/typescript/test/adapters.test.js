@@ -200,6 +200,17 @@ test("both adapters send their point, which the node must confirm", async (t) =>
   assert.throws(() => drizzle(client, { at: "" }), { code: "invalid" });
 });
 
+test("Kysely runs statements concurrently", { timeout: timeoutMs }, async (t) => {
+  const answer = (_, stream) => {
+    stream.write({ typed: true, complete: true });
+    stream.end();
+  };
+  const client = connect(t, { address: (await fakeServer(t, [Queries.method.query, answer])).address });
+  const kysely = new Kysely({ dialect: new GestaDialect(client) });
+  // The outer statement's connection is still in use, as it is in a loop over a stream.
+  assert.deepEqual(await kysely.connection().execute(() => kysely.selectFrom("t").selectAll().execute()), []);
+});
+
 test("the guide runs", async (t) => {
   const node = await server({ client: { timeoutMs } });
   t.after(() => node.stop());
