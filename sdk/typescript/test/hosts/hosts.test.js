@@ -8,7 +8,8 @@ import { after, before, test } from "node:test";
 
 import { run } from "../support.js";
 
-const hosts = ["jest@30.5.2", "vitest@4.1.12", "esbuild@0.28.2"];
+const hosts = ["jest@30.5.2", "vitest@5.1.2", "esbuild@0.28.2"];
+const compilers = ["5.9.3", "7.1.2"]; // the oldest supported version of TypeScript, and the newest
 const { devDependencies, exports } = JSON.parse(readFileSync("package.json", "utf8"));
 const entryPoints = Object.keys(exports).filter((path) => exports[path].default).map((path) => `gestadb${path.slice(1)}`);
 
@@ -24,8 +25,9 @@ before(async () => {
   write("main.mjs", 'import scenario from "./imported.mjs"; scenario().then(() => console.log("ok"));');
   write("main.cjs", 'require("./required.cjs")().then(() => console.log("ok"));');
   const tarball = (await run("npm", ["pack", "--silent", "--pack-destination", cwd])).trim();
-  const libraries = ["zod", "typescript", "@types/node", "kysely", "drizzle-orm"].map((name) => `${name}@${devDependencies[name]}`);
-  await run("npm", ["install", "--prefix", cwd, "--ignore-scripts", `./${tarball}`, ...hosts, ...libraries], { cwd });
+  const libraries = ["zod", "@types/node", "kysely", "drizzle-orm"].map((name) => `${name}@${devDependencies[name]}`);
+  const aliases = compilers.map((version) => `typescript-${version}@npm:typescript@${version}`);
+  await run("npm", ["install", "--prefix", cwd, "--ignore-scripts", `./${tarball}`, ...hosts, ...libraries, ...aliases], { cwd });
 });
 after(() => rmSync(root, { recursive: true }));
 
@@ -53,16 +55,27 @@ for (const [source, format, extension] of [["main.mjs", "esm", "mjs"], ["main.mj
   });
 }
 
-for (const module of ["commonjs", "node16"]) {
-  test(`tsc compiles a CommonJS project with the module setting ${module}`, async () => {
-    mkdirSync(join(cwd, module));
-    const loads = entryPoints.map((name, i) => `export * as entry${i} from "${name}";`).join("\n");
-    write(`${module}/main.ts`, `${loads}
-      import { Client } from "gestadb";
-      // @ts-expect-error the types are not any
-      export const misuse = () => new Client().append(1);
-      console.log("ok");`);
-    await tool("tsc", "--strict", "--skipLibCheck", "--types", "node", "--target", "es2022", "--module", module, `${module}/main.ts`);
-    assert.equal(await node(`${module}/main.js`), "ok\n");
+for (const version of compilers) {
+  const tsc = (...args) => node(`node_modules/typescript-${version}/bin/tsc`, "--strict", "--types", "node", "--target", "es2022", ...args);
+
+  for (const module of ["commonjs", "node16"]) {
+    test(`tsc ${version} compiles a CommonJS project with the module setting ${module}`, async () => {
+      const directory = `${module}-${version}`;
+      mkdirSync(join(cwd, directory));
+      const loads = entryPoints.map((name, i) => `export * as entry${i} from "${name}";`).join("\n");
+      write(`${directory}/main.ts`, `${loads}
+        import { Client } from "gestadb";
+        // @ts-expect-error the types are not any
+        export const misuse = () => new Client().append(1);
+        console.log("ok");`);
+      await tsc("--skipLibCheck", "--module", module, `${directory}/main.ts`);
+      assert.equal(await node(`${directory}/main.js`), "ok\n");
+    });
+  }
+
+  test(`tsc ${version} finds no errors in the declarations`, async () => {
+    const checked = entryPoints.filter((name) => name !== "gestadb/drizzle"); // Drizzle's own declarations have errors
+    write("declarations.mts", checked.map((name, i) => `export * as entry${i} from "${name}";`).join("\n"));
+    await tsc("--noEmit", "--module", "nodenext", "declarations.mts");
   });
 }
