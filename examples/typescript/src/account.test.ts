@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { given } from "gestadb/testing";
 
-import { accounts, state } from "./account.js";
+import { accounts, state } from "./account.ts";
 
 const opened = { type: "Opened", data: { owner: "Ann", limit: 100 } } as const;
 

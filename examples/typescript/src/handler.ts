@@ -2,7 +2,7 @@
 
 import { start } from "gestadb";
 
-import { accounts } from "./account.js";
+import { accounts } from "./account.ts";
 
 const db = await start({ service: "bank", kinds: [accounts], build: "typescript" });
 console.log("serving accounts");

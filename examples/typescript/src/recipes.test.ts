@@ -7,7 +7,7 @@ import { setTimeout } from "node:timers/promises";
 import { start } from "gestadb";
 import { given, server, world } from "gestadb/testing";
 
-import { changeEmail, forget, memberResources, members, orders, topUp, transfer, wallets } from "./recipes.js";
+import { changeEmail, forget, memberResources, members, orders, topUp, transfer, wallets } from "./recipes.ts";
 
 const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: [balance]}
 ---

@@ -7,7 +7,7 @@ import { appendFile, readFile } from "node:fs/promises";
 
 import { Client, type Delivery } from "gestadb";
 
-import { state } from "./account.js";
+import { state } from "./account.ts";
 
 const file = "accounts.jsonl"; // one line per event; the newest line for a key wins
 // Only the fields that the model needs. The handler may be the Go one, which writes an empty `holds` as null.
@@ -57,6 +57,6 @@ const [command, owner] = process.argv.slice(2);
 if (command === "serve") await serve();
 else if (command === "find" && owner) await find(owner);
 else {
-  console.error("usage: search.js serve | find OWNER");
+  console.error("usage: search.ts serve | find OWNER");
   process.exitCode = 2;
 }

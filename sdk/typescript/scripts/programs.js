@@ -25,7 +25,15 @@ const [, serverless] = readFileSync(`${root}/docs/guides/serverless.md`, "utf8")
 cpSync(`${root}/examples/starter/typescript/src/tickets.ts`, "build/docs/serverless/tickets.ts");
 writeFileSync("build/docs/serverless/page.ts", serverless);
 
-const compilerOptions = { target: "es2023", lib: ["es2023"], module: "nodenext", types: ["node"], strict: true, skipLibCheck: true };
+const compilerOptions = {
+  target: "es2023",
+  lib: ["es2023"],
+  module: "nodenext",
+  types: ["node"],
+  strict: true,
+  skipLibCheck: true,
+  rewriteRelativeImportExtensions: true, // the examples import .ts files
+};
 writeFileSync("build/tsconfig.json", JSON.stringify({ compilerOptions }));
 tsc();
 await import("./commonjs.js");
