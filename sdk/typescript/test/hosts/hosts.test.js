@@ -8,7 +8,7 @@ import { after, before, test } from "node:test";
 
 import { run } from "../support.js";
 
-const hosts = ["jest@30.5.2", "vitest@5.1.2", "esbuild@0.28.2"];
+const hosts = ["jest@30.5.2", "vitest@5.1.2", "esbuild@0.28.2", "kysely-0.28@npm:kysely@0.28.21"];
 const compilers = ["5.9.3", "7.1.2"]; // the oldest supported version of TypeScript, and the newest
 const { devDependencies, exports } = JSON.parse(readFileSync("package.json", "utf8"));
 const entryPoints = Object.keys(exports).filter((path) => exports[path].default).map((path) => `gestadb${path.slice(1)}`);
@@ -35,11 +35,15 @@ for (const args of [["main.mjs"], ["main.cjs"], ["--no-experimental-require-modu
   test(`node ${args.join(" ")}`, async () => assert.equal(await node(...args), "ok\n"));
 }
 
-test("Jest", async () => {
+async function jest(nodeArgs, jestArgs) {
   const loads = entryPoints.map((name) => `require("${name}");`).join("");
   write("in-jest.test.js", `${loads} test("scenario", require("./required.cjs"), 120_000);`);
-  await tool("jest", "in-jest");
-});
+  await node(...nodeArgs, "node_modules/jest/bin/jest.js", "in-jest", ...jestArgs);
+}
+
+// Kysely 0.29 is only an ES module, which Jest does not load with its default settings.
+test("Jest with Kysely 0.28", () => jest([], ['--moduleNameMapper={"^kysely$": "kysely-0.28"}']));
+test("Jest with ES modules", () => jest(["--experimental-vm-modules"], []));
 
 test("Vitest", async () => {
   const loads = entryPoints.map((name) => `import "${name}";`).join("");
