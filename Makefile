@@ -95,7 +95,7 @@ RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) $(RACE_FLAGS),echo "NOTE: no C
 STATICCHECK := bin/tools/staticcheck
 PROTO_TOOLS := bin/tools/buf bin/tools/protoc-gen-go bin/tools/protoc-gen-go-grpc
 BUF         := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
-BUF_VERSION := 1.57.2
+BUF_VERSION := 1.76.0
 
 .DEFAULT_GOAL := help
 .PHONY: help build demo library test test-all test-long stress test-race test-race-all test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
