@@ -34,7 +34,7 @@ JAVA_LIBRARIES = ("protocol", "client", "testkit", "spring")
 TIMEOUT = 1200  # seconds for one command, so that a test that hangs ends the run
 
 # Maps each test that ran to the output of its failure, or to None if it passed.
-Results = dict[str, str | None]
+type Results = dict[str, str | None]
 
 
 def run(directory: Path, *command: str | Path) -> subprocess.CompletedProcess[str]:

@@ -56,7 +56,7 @@ class Shelved:
     pass
 
 
-Event = Added | Lent | Shelved
+type Event = Added | Lent | Shelved
 
 
 def decide(book: Book, command: Add | Lend | Shelve, ctx: Context) -> Decision[Event]:

@@ -90,7 +90,7 @@ class Left:
     pass
 
 
-Event = Joined | Borrowed | Returned | Reminded | Left
+type Event = Joined | Borrowed | Returned | Reminded | Left
 
 
 def decide(member: Member, command: Join | Borrow | Return | Remind | Leave, ctx: Context) -> Decision[Event]:

@@ -106,8 +106,8 @@ class Closed:
     pass
 
 
-Command = Open | Deposit | Withdraw | Hold | Capture | Release | Close
-Event = OpenedV1 | Opened | Deposited | Withdrawn | Held | Captured | Released | Closed
+type Command = Open | Deposit | Withdraw | Hold | Capture | Release | Close
+type Event = OpenedV1 | Opened | Deposited | Withdrawn | Held | Captured | Released | Closed
 
 
 def decide(account: Account, command: Command, ctx: Context) -> Decision[Event]:

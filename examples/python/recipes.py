@@ -100,7 +100,7 @@ class Ended:
     status: str
 
 
-OrderCommand = Place | Charged | ActionFailure | Expire
+type OrderCommand = Place | Charged | ActionFailure | Expire
 
 
 def decide_order(order: Order, command: OrderCommand, ctx: Context) -> Decision[Place | Ended]:

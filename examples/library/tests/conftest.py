@@ -86,7 +86,7 @@ def submit(http, method, path, **form):
     def attempt():
         try:
             response = http.request(method, path, data=form)
-        except (httpx.ReadError, httpx.RemoteProtocolError):  # the server has just closed an idle connection
+        except httpx.ReadError, httpx.RemoteProtocolError:  # the server has just closed an idle connection
             return None
         return response.status_code != 503 and response
 

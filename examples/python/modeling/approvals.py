@@ -60,7 +60,7 @@ class Ended:
     status: Literal["approved", "declined", "expired"]
 
 
-Event = Submitted | StepOpened | StepApproved | Ended
+type Event = Submitted | StepOpened | StepApproved | Ended
 
 
 def decide(approval: Approval, command: Submit | Answer | Expire, ctx: Context) -> Decision[Event]:

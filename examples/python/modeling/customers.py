@@ -73,8 +73,8 @@ class Closed:
     pass
 
 
-CustomerCommand = Register | SaveProfile | MergeInto | RequireActive | Close
-Event = Registered | Renamed | EmailChanged | Merged | Closed
+type CustomerCommand = Register | SaveProfile | MergeInto | RequireActive | Close
+type Event = Registered | Renamed | EmailChanged | Merged | Closed
 
 
 def decide(customer: Customer, command: CustomerCommand, ctx: Context) -> Decision[Event]:
@@ -153,7 +153,7 @@ def find_by_name(db: Client, words: str) -> list[dict[str, Any]]:
     return db.query("select key, name from customers_search where customers_search match search_terms(?)", [words])
 
 
-def profile_updates(db: Client, key: str) -> Generator[str, None, None]:
+def profile_updates(db: Client, key: str) -> Generator[str]:
     for rows in db.watch("select name, email from customers where key = ?", [key]):
         yield f"data: {json.dumps(rows)}\n\n"  # one server-sent event
 

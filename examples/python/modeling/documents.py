@@ -55,8 +55,8 @@ class Approved:
     text: str
 
 
-DocumentCommand = Create | Edit | Approve
-Event = Created | Edited | Approved
+type DocumentCommand = Create | Edit | Approve
+type Event = Created | Edited | Approved
 
 
 def decide(document: Document, command: DocumentCommand, ctx: Context) -> Decision[Event]:

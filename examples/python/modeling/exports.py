@@ -43,7 +43,7 @@ class Cancelled:
     pass
 
 
-Event = Requested | Progressed | Cancelled
+type Event = Requested | Progressed | Cancelled
 
 
 def decide(export: Export, command: Request | ReportProgress | CancelExport, ctx: Context) -> Decision[Event]:

@@ -50,7 +50,7 @@ class Paused:
     pass
 
 
-Event = Scheduled | Due | Paused
+type Event = Scheduled | Due | Paused
 
 
 def decide(job: Job, command: Install | Tick | Pause | Resume, ctx: Context) -> Decision[Event]:

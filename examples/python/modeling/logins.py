@@ -51,7 +51,7 @@ class TokenUsed:
     pass
 
 
-Event = LoginFailed | AttackSuspected | ResetRequested | TokenUsed
+type Event = LoginFailed | AttackSuspected | ResetRequested | TokenUsed
 
 
 def decide(login: Login, command: RecordFailure | RequestReset | UseToken, ctx: Context) -> Decision[Event]:

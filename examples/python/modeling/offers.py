@@ -43,7 +43,7 @@ class Expired:
     pass
 
 
-Event = Made | Accepted | Expired
+type Event = Made | Accepted | Expired
 
 
 def decide(offer: Offer, command: Make | Accept | Expire, ctx: Context) -> Decision[Event]:

@@ -61,7 +61,7 @@ class Declined:
     pass
 
 
-Event = Placed | Paid | Declined
+type Event = Placed | Paid | Declined
 
 
 def decide(order: Order, command: Place | RecordPayment, ctx: Context) -> Decision[Event]:

@@ -47,7 +47,7 @@ class Closed:
     balance: Decimal
 
 
-Event = CarriedOver | PassedOn | Posted | Closed
+type Event = CarriedOver | PassedOn | Posted | Closed
 
 
 def decide(period: Period, command: CarryOver | Post | Close, ctx: Context) -> Decision[Event]:

@@ -65,7 +65,7 @@ class ImageSet:
     name: str
 
 
-Event = PriceChanged | Restocked | Taken | SoldOut | ImageSet
+type Event = PriceChanged | Restocked | Taken | SoldOut | ImageSet
 
 
 def decide(product: Product, command: SetPrice | Restock | Take | SetImage, ctx: Context) -> Decision[Event]:

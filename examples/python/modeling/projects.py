@@ -113,7 +113,7 @@ class Cancelled:
     pass
 
 
-TaskEvent = Added | Assigned | Cancelled
+type TaskEvent = Added | Assigned | Cancelled
 
 
 def decide_task(task: Task, command: Add | Assign | Cancel, ctx: Context) -> Decision[TaskEvent]:

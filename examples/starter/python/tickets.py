@@ -43,8 +43,8 @@ class Ticket:
     sold: datetime | None = None
 
 
-Command = Sell | Expire
-Event = Sold | Expired
+type Command = Sell | Expire
+type Event = Sold | Expired
 
 
 def decide(ticket: Ticket, command: Command, ctx: Context) -> Decision[Event]:
