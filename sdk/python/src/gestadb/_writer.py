@@ -302,7 +302,8 @@ def declared_exclusions(cls: type[Any]) -> frozenset[str]:
     """Return the excluded fields of a dataclass without its schema, which one unknown annotation prevents."""
     names = set()
     for field in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
-        options = [field.default]
+        # Annotated[Decimal, Field(exclude=True)] is excluded even if Decimal is imported only for the type checker.
+        options = [field.default, *get_args(field.type)]
         with contextlib.suppress(Exception):  # this may be the unknown annotation
             alone = type("Alone", (), {"__annotations__": {field.name: field.type}, "__module__": cls.__module__})
             options += get_args(get_type_hints(alone, include_extras=True)[field.name])
