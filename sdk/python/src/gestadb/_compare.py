@@ -1,8 +1,10 @@
 """The comparison of a value with what a reader decodes. Unlike ==, it sees classes and time zones, and accepts NaN."""
 
+import builtins
 import dataclasses
 import functools
 import itertools
+import sys
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
@@ -17,6 +19,10 @@ import pydantic
 
 SECRETS = (pydantic.SecretStr, pydantic.SecretBytes, pydantic.Secret)
 SEQUENCES = (list, tuple, deque)
+FROZENDICTS: tuple[type[Any], ...] = ()
+if sys.version_info >= (3, 15):
+    FROZENDICTS = (builtins.frozendict,)  # which is not a subclass of dict
+DICTS: tuple[type[Any], ...] = (dict, *FROZENDICTS)
 
 SCALARS = frozenset({str, int, float, bool, bytes, type(None), Decimal, UUID, date})
 

@@ -14,7 +14,17 @@ from typing import Any, TypeVar
 
 import pydantic
 from gestadb._backup import _identical, clone, is_mutable
-from gestadb._compare import SCALARS, SEQUENCES, Attribute, Path, distinct_parts, fields_of, has_only_scalars, parts_of
+from gestadb._compare import (
+    DICTS,
+    SCALARS,
+    SEQUENCES,
+    Attribute,
+    Path,
+    distinct_parts,
+    fields_of,
+    has_only_scalars,
+    parts_of,
+)
 from gestadb._findings import Effect, Finding
 from gestadb._repairs import Repairs
 from gestadb._schema import Schema
@@ -59,8 +69,8 @@ class _Restorer:
         if fields_of(value.__class__) is not None:
             self._visit_fields(value, template, path)
             return value
-        if isinstance(value, dict) and not SCALARS.issuperset(map(type, value.values())):
-            self._visit_values(value, template, path)
+        if isinstance(value, DICTS) and not SCALARS.issuperset(map(type, value.values())):
+            value = self._visit_values(value, template, path)
         elif isinstance(value, SEQUENCES) and not SCALARS.issuperset(map(type, value)):
             value = self._visit_items(value, template, path)
         with contextlib.suppress(Exception):  # from the application's class
@@ -92,13 +102,17 @@ class _Restorer:
                 for alias in aliases or [name]:
                     object.__setattr__(record, alias, restored)
 
-    def _visit_values(self, mapping: dict[Any, Any], template: Any, path: Path) -> None:
-        initial = dict(template.items()) if isinstance(template, dict) else {}
+    def _visit_values(self, mapping: Any, template: Any, path: Path) -> Any:
+        initial = dict(template.items()) if isinstance(template, DICTS) else {}
         default = _result_of(getattr(template, "default_factory", None))
+        items = mapping if isinstance(mapping, dict) else dict(mapping)
+        changed = False
         for key, value in list(mapping.items()):
             restored = self.visit(value, initial.get(key, default), (*path, key))
             if restored is not value:
-                mapping[key] = restored
+                items[key] = restored
+                changed = True
+        return _convert(items, mapping) if changed and items is not mapping else mapping
 
     def _visit_items(self, sequence: Any, template: Any, path: Path) -> Any:
         initial = iter(template if isinstance(template, SEQUENCES) else ())
@@ -201,8 +215,9 @@ def _comparable(setting: Any) -> Any:
 
 def _nested(part: Any) -> list[tuple[Any, Any]]:
     """Return the fields or items of a value that are not scalars, with their keys. The members of a set have none."""
-    if isinstance(part, (dict, *SEQUENCES)):
-        flat = SCALARS.issuperset(map(type, part.values() if isinstance(part, dict) else part))
+    if isinstance(part, (*DICTS, *SEQUENCES)):
+        items: Any = part.values() if isinstance(part, DICTS) else part
+        flat = SCALARS.issuperset(map(type, items))
     else:
         flat = fields_of(part.__class__) is None or has_only_scalars(part)
     return [] if flat else [(step, item) for step, item in parts_of(part) or () if type(item) not in SCALARS]

@@ -18,7 +18,7 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from gestadb import _enums, _numbers
-from gestadb._compare import SEQUENCES, fields_of
+from gestadb._compare import FROZENDICTS, SEQUENCES, fields_of
 from pydantic_core import SchemaSerializer, SchemaValidator, ValidationError, core_schema, to_json, to_jsonable_python
 
 T = TypeVar("T")
@@ -405,9 +405,13 @@ def map_times(value: Any, path: str, replace: Callable[[str, datetime], datetime
         if isinstance(item, (datetime, Mapping, *SEQUENCES)):
             replaced = map_times(item, f"{path}.{to_jsonable_python(step)}", replace)
             if replaced is not item:
+                container = dict(container) if isinstance(container, FROZENDICTS) else container
                 container = list(container) if isinstance(container, tuple) else container
                 container[step] = replaced
-    return value if container is value else getattr(value, "_make", tuple)(container)
+    if container is value:
+        return value
+    rebuild: Any = type(value) if isinstance(value, FROZENDICTS) else getattr(value, "_make", tuple)
+    return rebuild(container)
 
 
 def _set_zones(value: Any, zones: Mapping[str, Any]) -> None:

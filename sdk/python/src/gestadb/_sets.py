@@ -9,7 +9,7 @@ from enum import Enum
 from typing import Any, TypeVar
 
 from gestadb._bulk import parts_by_class
-from gestadb._compare import SCALARS, SECRETS, fields_of, parts_of
+from gestadb._compare import FROZENDICTS, SCALARS, SECRETS, fields_of, parts_of
 from gestadb._iterators import with_changes
 
 T = TypeVar("T")
@@ -87,6 +87,8 @@ def _rebuild(value: Any, changes: dict[Any, Any]) -> Any:
     try:
         if type(value) is tuple or (isinstance(value, tuple) and hasattr(value, "_make")):
             return with_changes(value, changes)
+        if type(value) in FROZENDICTS:
+            return value | changes
         copied = copy.copy(value)
         if copied is value:
             return value
