@@ -88,3 +88,22 @@ def test_warning_names_a_collection_in_a_frozendict_that_a_snapshot_changes(capl
     reloaded(cls(frozendict(a=deque(maxlen=2))))
     (message,) = caplog.messages
     assert "another maxlen" in message
+
+
+@dataclass
+class Refund:
+    cents: int
+
+
+@dataclass
+class Page[T]:
+    item: T
+
+
+type Entry = Line | Refund
+
+
+def test_ambiguous_type_argument_is_reported_through_an_alias(caplog):
+    _codec.decode(_codec.JSON, b'{"item":{"cents":1}}', Page[Entry])
+    (message,) = caplog.messages
+    assert "several members of the union" in message

@@ -108,7 +108,7 @@ class Codec(Generic[T]):
     def _narrowed(self) -> "list[Codec[T]]":
         """For a generic class such as Page[A | B], the codecs of Page[A] and Page[B]."""
         generic: Any = get_origin(self._cls)
-        arguments = get_args(self._cls)
+        arguments = [getattr(argument, "__value__", argument) for argument in get_args(self._cls)]  # `type E = A | B`
         if len(arguments) != 1 or get_origin(arguments[0]) not in (Union, UnionType) or not _is_class(generic):
             return []
         return [codec_for(generic[member]) for member in get_args(arguments[0])]
