@@ -70,7 +70,7 @@ def test_hidden_field_is_omitted_where_its_class_is_not_declared(value):
 
 @pytest.mark.parametrize("unknown", ["Undefined", asyncio.Lock])
 @pytest.mark.parametrize("hidden", [Annotated[str, Field(exclude=True)], "Annotated[str, Field(exclude=True)]"])
-def test_unknown_annotation_does_not_reveal_another_field(unknown, hidden, caplog):
+def test_unknown_annotation_does_not_reveal_another_field(unknown, hidden, caplog, recwarn):
     @dataclass
     class Payment:
         cvv: hidden
@@ -81,6 +81,7 @@ def test_unknown_annotation_does_not_reveal_another_field(unknown, hidden, caplo
     assert CODE not in replied([Payment(CODE)]) + stored(model(Any, Payment(CODE)))
     assert CODE not in _codec.redact(Payment(CODE), "payment", Rules())
     assert CODE in stored([Payment(CODE)], reveal_hidden=True)
+    assert not recwarn.list
 
 
 def test_invalid_dataclass_in_a_reply_is_serialized_as_its_declared_types():

@@ -38,6 +38,9 @@ def _locate(annotation: Any, field: str, parents: tuple[Any, ...]) -> tuple[str,
 
 def _error_of(annotation: Any) -> pydantic.PydanticUserError | None:
     try:
+        if typing.get_origin(annotation) is typing.Annotated:
+            # Outside a class, pydantic would warn that the application's Field(exclude=True) has no effect.
+            annotation = dataclasses.make_dataclass("Owner", [("field", annotation)])
         pydantic.TypeAdapter(annotation)
     except pydantic.PydanticUserError as e:
         return e
