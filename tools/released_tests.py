@@ -165,6 +165,8 @@ def run_typescript(tree: Path) -> Results:
     for name in ("package.json", "package-lock.json", "tsconfig.json"):
         shutil.copy(ROOT / "sdk/typescript" / name, sdk)
     (sdk / "node_modules").symlink_to(WORK / "tree/sdk/typescript/node_modules")
+    for file in find(sdk, "test/*.js"):  # fast-check 5 has no default export, and its functions return promises
+        file.write_text(file.read_text().replace('import fc from "fast-check"', 'import fc from "fast-check-4"'))
 
     built = run(sdk, "node", "scripts/programs.js")  # builds the SDK, and type-checks the release's programs with it
     results: Results = {"sdk/typescript/scripts/programs.js": built.stdout if built.returncode else None}

@@ -143,7 +143,11 @@ func installTypeScript(t *testing.T, dir string) []sdk {
 	s.search = []string{"node", dir + "/example/search.js"}
 	copyFiles(t, dir, "test/sdk/testdata/consumer.mjs.txt")
 	s.consumer = []string{"node", "consumer.mjs"}
-	run(t, s.command(append([]string{dir + "/node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--skipLibCheck"}, sources...)...))
+	tsc := []string{
+		dir + "/node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--skipLibCheck", "--types", "node",
+		"--rewriteRelativeImportExtensions",
+	}
+	run(t, s.command(append(tsc, sources...)...))
 	return []sdk{s}
 }
 
