@@ -22,8 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(GestaExtension.class)
 class RecipesTest {
-    private static final String RESOURCES =
-            """
+    private static final String RESOURCES = """
             {kind: subscription, name: statements, topic: wallet}
             ---
             {kind: ownership, name: member, topics: [{topic: wallet, owners: [key]}]}

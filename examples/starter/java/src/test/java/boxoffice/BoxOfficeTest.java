@@ -52,8 +52,7 @@ class BoxOfficeTest {
         node.advance(Duration.ofDays(1)); // returns when the timers that are now due have fired
 
         assertThat(post("/tickets/t-2", sale)).hasStatus(HttpStatus.CREATED);
-        String tickets =
-                """
+        String tickets = """
                 [{"key": "t-1", "seat": "A1", "cents": 1990, "status": "expired"},
                  {"key": "t-2", "seat": "A1", "cents": 1990, "status": "valid"}]""";
         assertThat(http.get().uri("/tickets")).bodyJson().isLenientlyEqualTo(tickets);

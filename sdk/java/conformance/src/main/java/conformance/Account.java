@@ -49,8 +49,11 @@ record Account(String owner, long limit, long balance, Map<String, Long> holds) 
 
     record TransferFailed(ActionFailure failure) implements Command {}
 
-    record Schedule(String name, long amount, @JsonProperty("after_ms") long afterMillis, Optional<String> to)
-            implements Command {}
+    record Schedule(
+            String name,
+            long amount,
+            @JsonProperty("after_ms") long afterMillis,
+            Optional<String> to) implements Command {}
 
     record Unschedule(List<String> names) implements Command {}
 

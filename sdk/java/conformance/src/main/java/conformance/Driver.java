@@ -159,13 +159,12 @@ public final class Driver {
                     stream.path("events").valueStream().map(Driver::event).toList();
             String topic = text(stream, "topic");
             String key = text(stream, "key");
-            Expected expected =
-                    switch (text(stream, "expect")) {
-                        case "", "any" -> Expected.ANY;
-                        case "none" -> Expected.NONE;
-                        case "exists" -> Expected.EXISTS;
-                        default -> Expected.revision(stream.path("expect").asLong());
-                    };
+            Expected expected = switch (text(stream, "expect")) {
+                case "", "any" -> Expected.ANY;
+                case "none" -> Expected.NONE;
+                case "exists" -> Expected.EXISTS;
+                default -> Expected.revision(stream.path("expect").asLong());
+            };
             append = (append == null ? Append.to(topic, key, events) : append.and(topic, key, events))
                     .expecting(expected);
         }

@@ -193,10 +193,14 @@ final class Calls {
                 .setTopic(topic)
                 .addKeys(Wire.text("key", key))
                 .setLimit(1);
-        return Call.of(Effect.READ, method, request.build(), response -> response.getErasuresList().stream()
-                .filter(receipt -> receipt.getEventId().isEmpty())
-                .findFirst()
-                .map(Erasure::of));
+        return Call.of(
+                Effect.READ,
+                method,
+                request.build(),
+                response -> response.getErasuresList().stream()
+                        .filter(receipt -> receipt.getEventId().isEmpty())
+                        .findFirst()
+                        .map(Erasure::of));
     }
 
     static Call<OwnerErasure> eraseOwner(String ownership, String owner, EraseOptions options) {

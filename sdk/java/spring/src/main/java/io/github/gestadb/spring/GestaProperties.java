@@ -39,7 +39,11 @@ public record GestaProperties(
      * @param cert PEM file with the client certificate.
      * @param key PEM file with the key of the client certificate.
      */
-    public record TlsProperties(@Nullable Boolean enabled, @Nullable Path ca, @Nullable Path cert, @Nullable Path key) {
+    public record TlsProperties(
+            @Nullable Boolean enabled,
+            @Nullable Path ca,
+            @Nullable Path cert,
+            @Nullable Path key) {
         /** Creates settings with a complete client certificate, or none. */
         public TlsProperties {
             if ((cert == null) != (key == null)) {

@@ -282,8 +282,10 @@ class ConsumerBeanTest {
 
     private void awaitDelivery(Worker consumer) {
         outside.append(name, "a", new Counter.Added(1));
-        assertEquals("a", assertDoesNotThrow(() -> CompletableFuture.anyOf(received, consumer.termination())
-                .get()));
+        assertEquals(
+                "a",
+                assertDoesNotThrow(() -> CompletableFuture.anyOf(received, consumer.termination())
+                        .get()));
     }
 
     private void assertReported(Worker consumer) {

@@ -23,8 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(300)
 class HostNamesTest {
-    private static final String HOSTS =
-            """
+    private static final String HOSTS = """
             127.0.0.2 two_addresses
             127.0.0.1 localhost two_addresses event-store. event_store event_store. node.1st bücher
             127.0.0.1 n_1.gesta.test a.n_1.gesta.test other_store EVENT_STORE

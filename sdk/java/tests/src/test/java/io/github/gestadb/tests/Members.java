@@ -62,13 +62,11 @@ final class Members {
 
     /** Returns a constraint, and a view whose only column has a field of the state. */
     String resources(String field) {
-        return named(
-                """
+        return named("""
                 {kind: view, name: NAME, topic: NAME, with_state: true, history: true, columns: [label: state.%s]}
                 ---
                 {kind: unique, name: NAME, topic: NAME, value: state.email}
-                """
-                        .formatted(field));
+                """.formatted(field));
     }
 
     String named(String text) {

@@ -198,9 +198,11 @@ class NodeTest {
                 .initial(Int64Value::getDefaultInstance)
                 .storedAs(StringValue.class, "Measure", 0)
                 .replies(StringValue.class, StringValue.class)
-                .decide(StringValue.class, (sum, text, context) -> Decision.accept(
-                                Int32Value.of(text.getValue().length()))
-                        .withReply(text))
+                .decide(
+                        StringValue.class,
+                        (sum, text, context) -> Decision.accept(
+                                        Int32Value.of(text.getValue().length()))
+                                .withReply(text))
                 .fold(Int32Value.class, (sum, length) -> Int64Value.of(sum.getValue() + length.getValue()))
                 .build();
         gesta.serve("proto", kind);
@@ -219,8 +221,7 @@ class NodeTest {
         var loan = new Loan(
                 new BigDecimal("12345678901234567.89"), Instant.parse("2030-01-02T03:04:05Z"), true, Optional.empty());
         AppendResult first = gesta.append("loan", "a", loan);
-        gesta.apply(
-                """
+        gesta.apply("""
         {kind: view, name: loans, topic: loan, history: true, columns: {open: data.open, note: data.note,
           fine: {value: data.fine, type: decimal}, due_at: {value: data.dueAt, type: timestamp}}}""");
         assertEquals(
@@ -304,8 +305,9 @@ class NodeTest {
         client.close();
         assertThrows(CompletionException.class, unserved::join);
         assertFails(ErrorCode.UNAVAILABLE, () -> client.append("t", "k", new Added(1)));
-        assertFails(ErrorCode.UNAVAILABLE, () -> client.read(Read.topic("t").follow())
-                .toList());
+        assertFails(
+                ErrorCode.UNAVAILABLE,
+                () -> client.read(Read.topic("t").follow()).toList());
     }
 
     @Test

@@ -159,8 +159,7 @@ class RowsTest {
     @Test
     void convertsFieldsAtAnyDepth() {
         record Order(Optional<LocalDate> dueOn, double total, List<Line> lines, Optional<Set<String>> tags) {}
-        String sql =
-                """
+        String sql = """
                 select ? due_on, ? total, '["b", "a"]' tags,
                   json_group_array(json_object('day', ?, 'price', '2.50', 'paid', 1, 'tags', '["x"]')) lines""";
         var lines = List.of(new Line(DAY, 2.5, true, List.of("x")));
@@ -275,7 +274,9 @@ class RowsTest {
     void acceptsAnyNullable() {
         @SuppressWarnings({"ArrayRecordComponent", "NullablePrimitiveArray"})
         record Blank(
-                @OnField.Nullable(number = 1L << 40, nested = @Target(ElementType.FIELD)) String a,
+                @OnField.Nullable(number = 1L << 40, nested = @Target(ElementType.FIELD))
+                String a,
+
                 @OnType.Nullable String b,
                 @OnMethod.Nullable String c,
                 @OnParameter.Nullable String d,
@@ -300,8 +301,7 @@ class RowsTest {
                 })
                 .toList();
         gesta.append("meetings", "a", events.toArray());
-        gesta.apply(
-                """
+        gesta.apply("""
                 {kind: view, name: meetings, topic: meetings, per_event: true,
                   columns: {at: {value: data.at, type: timestamp}, parsed: timestamp(data.at)}}""");
         var query = Query.sql("select at from meetings where at = parsed order by revision");

@@ -153,8 +153,7 @@ class ValuesTest {
                 @Nullable LocalDate y,
                 @Nullable ErrorCode e,
                 @Nullable Payment p) {}
-        String cases =
-                """
+        String cases = """
         l=1.5 l=9223372036854775808 l="" i=2147483648 i="1" i=1.5 b=200 d=9007199254740993 d=1e999 d=1e-999
         s=1 s=true f=1 t=1700000000 t="1700000000" y="2020-01-01T10:00:00" y=5 e=0 e="secret" p={"cents":1}""";
         for (String member : cases.split("\\s+", -1)) {
@@ -178,7 +177,9 @@ class ValuesTest {
                 @JsonIgnore int pin,
                 @JsonIgnore long puk,
                 String hint,
-                @JsonProperty(access = JsonProperty.Access.WRITE_ONLY) String code) {
+
+                @JsonProperty(access = JsonProperty.Access.WRITE_ONLY)
+                String code) {
             @SuppressWarnings({"UnusedMethod", "EffectivelyPrivate"}) // Jackson must not call it.
             public String getSummary() {
                 return user + password;
@@ -202,7 +203,9 @@ class ValuesTest {
     @Test
     void sortsHashTables() {
         record Tables(
-                @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "as") Map<ErrorCode, Payment> map,
+                @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "as")
+                Map<ErrorCode, Payment> map,
+
                 Set<ErrorCode> set) {}
         var hashed = new Tables(new HashMap<>(), new HashSet<>(List.of(ErrorCode.values())));
         hashed.set().forEach(code -> hashed.map().put(code, new Credit(1)));
@@ -253,7 +256,8 @@ class ValuesTest {
 
     @Test
     void declaresFields() {
-        record Pay(@JsonAlias("old") String name, @JsonIgnore String hidden, Optional<Payment> by) {}
+        record Pay(
+                @JsonAlias("old") String name, @JsonIgnore String hidden, Optional<Payment> by) {}
         var paths = Codec.of(Pay.class).fields().getPathsList();
         assertTrue(paths.containsAll(List.of("name", "old", "by._gesta_type", "by.parts[].cents")), paths::toString);
         assertFalse(paths.contains("hidden"));

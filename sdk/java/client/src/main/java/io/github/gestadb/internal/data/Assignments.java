@@ -74,18 +74,16 @@ final class Assignments {
         int offset = 0;
         while (offset < code.limit()) {
             int opcode = Byte.toUnsignedInt(code.get(offset));
-            int length =
-                    switch (opcode) {
-                        case 0x59, 0xb0, 0xb1 -> 1; // dup, areturn, return
-                        case 0x10, 0x12, 0x15, 0x16, 0x17, 0x18, 0x19 -> 2; // constants and loads
-                        case 0x11, 0x13, 0x14, 0xb2, 0xb5, 0xbb, 0xc0 ->
-                            3; // constants, getstatic, putfield, new, checkcast
-                        case 0xb7, 0xb8 -> { // invokespecial, invokestatic
-                            String method = constants.method(code.getChar(offset + 1));
-                            yield HARMLESS_CALL.matcher(method).matches() ? 3 : 0;
-                        }
-                        default -> opcode <= 0x2d ? 1 : 0; // constants and loads without an operand
-                    };
+            int length = switch (opcode) {
+                case 0x59, 0xb0, 0xb1 -> 1; // dup, areturn, return
+                case 0x10, 0x12, 0x15, 0x16, 0x17, 0x18, 0x19 -> 2; // constants and loads
+                case 0x11, 0x13, 0x14, 0xb2, 0xb5, 0xbb, 0xc0 -> 3; // constants, getstatic, putfield, new, checkcast
+                case 0xb7, 0xb8 -> { // invokespecial, invokestatic
+                    String method = constants.method(code.getChar(offset + 1));
+                    yield HARMLESS_CALL.matcher(method).matches() ? 3 : 0;
+                }
+                default -> opcode <= 0x2d ? 1 : 0; // constants and loads without an operand
+            };
             if (length == 0) {
                 return false;
             }

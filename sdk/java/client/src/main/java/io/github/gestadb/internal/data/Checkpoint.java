@@ -192,15 +192,12 @@ public final class Checkpoint {
         Object value = next.value();
         Layout layout = Layout.of(value);
         // Following the objects of other libraries, such as a logger, could reach the whole heap.
-        boolean followed =
-                switch (layout.kind()) {
-                    case OBJECT ->
-                        hasSameOrigin(value, next.owner())
-                                || hasSameOrigin(value, state.getClass())
-                                || isKotlinDelegate(value);
-                    case CONTAINER, SCALAR -> true;
-                    case IMMUTABLE, CLOSED -> false;
-                };
+        boolean followed = switch (layout.kind()) {
+            case OBJECT ->
+                hasSameOrigin(value, next.owner()) || hasSameOrigin(value, state.getClass()) || isKotlinDelegate(value);
+            case CONTAINER, SCALAR -> true;
+            case IMMUTABLE, CLOSED -> false;
+        };
         if (!followed || !visited.isFirstVisit(value)) {
             return;
         }
@@ -343,8 +340,9 @@ public final class Checkpoint {
 
         @Override
         public void restore() {
-            IntStream.range(0, saved.length).filter(this::differs).forEach(i -> slots.get(i)
-                    .set(target, saved[i]));
+            IntStream.range(0, saved.length)
+                    .filter(this::differs)
+                    .forEach(i -> slots.get(i).set(target, saved[i]));
         }
     }
 }

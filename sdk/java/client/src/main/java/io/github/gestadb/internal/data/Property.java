@@ -29,7 +29,8 @@ import tools.jackson.databind.deser.std.StdConvertingDeserializer;
 import tools.jackson.databind.ser.BeanPropertyWriter;
 
 /** How Jackson writes and reads one property of a class. A property may have only one of the two directions. */
-record Property(@Nullable BeanPropertyWriter writer, @Nullable SettableBeanProperty reader) {
+record Property(
+        @Nullable BeanPropertyWriter writer, @Nullable SettableBeanProperty reader) {
     /** The context of a value that is not within a property. */
     static final Property NONE = new Property(null, null);
 

@@ -16,7 +16,11 @@ import org.jspecify.annotations.Nullable;
  * @param refusal the error with which a started client refuses the value, if it does
  */
 public record Undeclared(
-        Payload plain, Payload sorted, Payload tagged, @Nullable Class<?> variant, @Nullable GestaException refusal) {
+        Payload plain,
+        Payload sorted,
+        Payload tagged,
+        @Nullable Class<?> variant,
+        @Nullable GestaException refusal) {
     Undeclared(Payload payload) {
         this(payload, payload, null);
     }

@@ -78,13 +78,12 @@ final class CallStream<R extends Message> implements Rpc.Observer<R> {
     /** Reports whether a call with this token should be added to the stream, instead of to a new one. */
     boolean isCurrent(String callToken) {
         long idle = System.nanoTime() - lastUsed;
-        boolean usable =
-                switch (phase) {
-                    case OPENING, UNCONFIRMED -> true;
-                    case REFUSED -> idle < ACCEPT_TIMEOUT;
-                    case OPEN -> !proxied || idle < PROXY_IDLE_TIMEOUT;
-                    case RETIRED -> false;
-                };
+        boolean usable = switch (phase) {
+            case OPENING, UNCONFIRMED -> true;
+            case REFUSED -> idle < ACCEPT_TIMEOUT;
+            case OPEN -> !proxied || idle < PROXY_IDLE_TIMEOUT;
+            case RETIRED -> false;
+        };
         return usable && token.equals(callToken);
     }
 

@@ -22,9 +22,12 @@ final class Channels {
             return builder(loop, address, authority, verifying).build();
         }
         // The JVM's proxy settings select by URI, so they do not apply to this name.
-        return ResolvingChannel.open(loop, address, ip -> builder(loop, ip, authority, verifying)
-                .proxyDetector(target -> null)
-                .build());
+        return ResolvingChannel.open(
+                loop,
+                address,
+                ip -> builder(loop, ip, authority, verifying)
+                        .proxyDetector(target -> null)
+                        .build());
     }
 
     private static ManagedChannelBuilder<?> builder(

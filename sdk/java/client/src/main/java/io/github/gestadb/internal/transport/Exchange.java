@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
 /** A streaming RPC that one thread reads and any thread writes. It decodes one message ahead of its reader. */
 public final class Exchange<R extends Message> implements AutoCloseable {
     /** A message, a failure, or with neither, the end. */
-    private record Item<R extends Message>(@Nullable R message, @Nullable AttemptException failure) {}
+    private record Item<R extends Message>(
+            @Nullable R message, @Nullable AttemptException failure) {}
 
     final String node;
     final long began = System.nanoTime();

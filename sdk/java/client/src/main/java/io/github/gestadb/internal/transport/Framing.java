@@ -105,12 +105,11 @@ interface Framing<R extends Message> {
         @Override
         public void decode(ExecuteStreamResponse frame, BiConsumer<Long, Message> replies) {
             for (ExecuteReply reply : frame.getRepliesList()) {
-                Message outcome =
-                        switch (reply.getOutcomeCase()) {
-                            case RESPONSE -> reply.getResponse();
-                            case TRANSACTION -> reply.getTransaction();
-                            default -> reply.getError();
-                        };
+                Message outcome = switch (reply.getOutcomeCase()) {
+                    case RESPONSE -> reply.getResponse();
+                    case TRANSACTION -> reply.getTransaction();
+                    default -> reply.getError();
+                };
                 replies.accept(reply.getCallId(), outcome);
             }
         }

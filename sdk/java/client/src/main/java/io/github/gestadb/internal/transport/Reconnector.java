@@ -108,12 +108,11 @@ public final class Reconnector {
 
     /** Reports whether an established call waits for a new token, or for a proxy to work again. */
     private boolean outlasts(AttemptException failure) {
-        boolean temporary =
-                switch (failure.error.code()) {
-                    case UNAUTHENTICATED -> cluster.tokens.isRenewable();
-                    case UNAVAILABLE, UNSUPPORTED, TOO_LARGE -> failure.fate == Fate.REFUSED;
-                    default -> false;
-                };
+        boolean temporary = switch (failure.error.code()) {
+            case UNAUTHENTICATED -> cluster.tokens.isRenewable();
+            case UNAVAILABLE, UNSUPPORTED, TOO_LARGE -> failure.fate == Fate.REFUSED;
+            default -> false;
+        };
         return temporary && endless && established;
     }
 

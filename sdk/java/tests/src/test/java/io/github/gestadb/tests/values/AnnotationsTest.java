@@ -125,21 +125,35 @@ class AnnotationsTest {
 
     @Test
     void refusesConvertersWhereverTheyAre() {
-        record Component(@JsonSerialize(converter = Scramble.class) String value) {}
-        record Contents(@JsonSerialize(contentConverter = Scramble.class) List<String> value) {}
-        record Keys(@JsonSerialize(keyUsing = NullSerializer.class) Map<String, String> value) {}
+        record Component(
+                @JsonSerialize(converter = Scramble.class) String value) {}
+        record Contents(
+                @JsonSerialize(contentConverter = Scramble.class)
+                List<String> value) {}
+        record Keys(
+                @JsonSerialize(keyUsing = NullSerializer.class)
+                Map<String, String> value) {}
         record KeyClass(Map<Key, String> value) {}
         record Inherited(String value) implements HasSecret {}
         record Card(String number) implements Hidden {}
         record Nested(Optional<Card> value) {}
         record Unwrapped(@JsonUnwrapped Component value) {}
-        record Text(@JsonValue @JsonSerialize(using = NullSerializer.class) String text) {}
+        record Text(
+                @JsonValue @JsonSerialize(using = NullSerializer.class)
+                String text) {}
         record Wrapped(Text value) {}
-        record Unrelated(@Scrambled @tools.jackson.databind.annotation.JsonSerialize(as = String.class) String value) {}
-        record Converted(@JsonSerialize(converter = Scramble.class) int value) {}
-        record Flag(@JsonSerialize(using = NullSerializer.class) boolean value) {}
-        record Numbers(@JsonSerialize(using = NullSerializer.class) List<Integer> value) {}
-        record Names(@JsonSerialize(keyUsing = NullSerializer.class) Map<String, Integer> value) {}
+        record Unrelated(
+                @Scrambled @tools.jackson.databind.annotation.JsonSerialize(as = String.class)
+                String value) {}
+        record Converted(
+                @JsonSerialize(converter = Scramble.class) int value) {}
+        record Flag(
+                @JsonSerialize(using = NullSerializer.class) boolean value) {}
+        record Numbers(
+                @JsonSerialize(using = NullSerializer.class) List<Integer> value) {}
+        record Names(
+                @JsonSerialize(keyUsing = NullSerializer.class)
+                Map<String, Integer> value) {}
         for (Object value : List.of(
                 new Converted(1),
                 new Flag(true),
@@ -171,9 +185,12 @@ class AnnotationsTest {
                 @JsonSerialize(using = NullSerializer.class) BigDecimal amount,
                 @JsonSerialize(using = NullSerializer.class) long count,
                 @JsonSerialize(using = NullSerializer.class) Optional<Duration> delay,
+
                 @JsonSerialize(keyUsing = NullSerializer.class, contentUsing = NullSerializer.class)
-                        Map<LocalDate, Integer> days,
-                @JsonSerialize(nullsUsing = NullSerializer.class) Instant at) {}
+                Map<LocalDate, Integer> days,
+
+                @JsonSerialize(nullsUsing = NullSerializer.class)
+                Instant at) {}
         var days = Map.of(LocalDate.EPOCH, 2);
         var entry = new Entry(new BigDecimal("10.5"), 1, Optional.of(Duration.ZERO), days, Instant.EPOCH);
         assertEquals(
@@ -186,7 +203,8 @@ class AnnotationsTest {
 
     @Test
     void aStartedClientRefusesASerializerOnANumber() {
-        record Price(@JsonSerialize(using = NullSerializer.class) int value) {}
+        record Price(
+                @JsonSerialize(using = NullSerializer.class) int value) {}
         var price = new Price(1);
         var kind = Definition.of(Handler.builder(() -> price)
                 .sends("other")
@@ -211,12 +229,12 @@ class AnnotationsTest {
     void appliesACounterpart() {
         record Both(
                 @Scrambled
-                        @JsonDeserialize(converter = Scramble.class)
-                        @tools.jackson.databind.annotation.JsonSerialize(converter = Scramble3.class)
-                        @tools.jackson.databind.annotation.JsonDeserialize(converter = Scramble3.class)
-                        @SerializedName("v")
-                        @JsonProperty("v")
-                        String value) {}
+                @JsonDeserialize(converter = Scramble.class)
+                @tools.jackson.databind.annotation.JsonSerialize(converter = Scramble3.class)
+                @tools.jackson.databind.annotation.JsonDeserialize(converter = Scramble3.class)
+                @SerializedName("v")
+                @JsonProperty("v")
+                String value) {}
         assertEquals("{\"v\":\"cba\"}", Data.of(new Both("abc")).text());
         log.assertWarnings();
     }
@@ -225,8 +243,9 @@ class AnnotationsTest {
     void warnsOnceAboutOtherAnnotations() {
         @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
         interface Named {}
-        record Person(@SerializedName("first") String firstName, @JsonDeserialize(as = TreeSet.class) Set<String> tags)
-                implements Named {}
+        record Person(
+                @SerializedName("first") String firstName,
+                @JsonDeserialize(as = TreeSet.class) Set<String> tags) implements Named {}
         for (String name : List.of("ann", "bob")) {
             assertEquals(
                     "{\"firstName\":\"" + name + "\",\"tags\":[]}",
@@ -238,10 +257,14 @@ class AnnotationsTest {
     @Test
     void aFormatAcceptsOnlyWhatItWrites() {
         record Day(@JsonFormat(pattern = "yyyy-MM-dd") LocalDate value) {}
-        record Count(@JsonFormat(shape = JsonFormat.Shape.STRING) int value) {}
-        record Id(@tools.jackson.databind.annotation.JsonSerialize(using = ToStringSerializer.class) Integer value) {}
-        assertThrows(GestaException.class, () -> Data.json("{\"value\":\"2021-02-30\"}")
-                .as(Day.class));
+        record Count(
+                @JsonFormat(shape = JsonFormat.Shape.STRING) int value) {}
+        record Id(
+                @tools.jackson.databind.annotation.JsonSerialize(using = ToStringSerializer.class)
+                Integer value) {}
+        assertThrows(
+                GestaException.class,
+                () -> Data.json("{\"value\":\"2021-02-30\"}").as(Day.class));
         assertThrows(GestaException.class, () -> Data.json("{\"value\":1.5}").as(Count.class));
         assertEquals(new Count(1), Data.json("{\"value\":1}").as(Count.class));
         assertEquals(new Id(1), Data.of(new Id(1)).as(Id.class));

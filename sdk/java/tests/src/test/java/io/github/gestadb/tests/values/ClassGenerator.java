@@ -37,8 +37,7 @@ final class ClassGenerator {
     /** A class, whose properties are named field0, field1 and so on. */
     record Generated(String name, Style style, List<Property> properties, String source) {}
 
-    private static final String HEADER =
-            """
+    private static final String HEADER = """
         package generated;
         import com.fasterxml.jackson.annotation.*;
         import java.math.*;
@@ -107,18 +106,15 @@ final class ClassGenerator {
     }
 
     private static String template(Style style) {
-        String constructed =
-                """
+        String constructed = """
             public static $CLASS initial() { return new $CLASS([$INITIAL,]); }
             public static $CLASS sample() { return new $CLASS([$SAMPLE,]); } }
             """;
-        String assigned =
-                """
+        String assigned = """
             public static $CLASS initial() { return new $CLASS(); }
             public static $CLASS sample() { var value = new $CLASS(); [value.field# = $SAMPLE;] return value; } }
             """;
-        String kotlin =
-                """
+        String kotlin = """
             val label by lazy { "label" }
             companion object {
                 @JvmStatic fun initial() = $CLASS([$INITIAL,])
@@ -127,54 +123,42 @@ final class ClassGenerator {
         return switch (style) {
             case RECORD -> "public record $CLASS([$FORMAT $TYPE field#,]) {" + constructed;
             case PUBLIC_FIELDS -> "public class $CLASS { [$FORMAT public $TYPE field# = $INITIAL;]" + assigned;
-            case BEAN ->
-                """
+            case BEAN -> """
                 public class $CLASS {
                 [private $TYPE field# = $INITIAL;
                 $FORMAT public $TYPE getField#() { return field#; }
                 public void setField#($TYPE value) { field# = value; }]
                 public int hashCode() { return 1; }
                 public boolean equals(Object other) { return true; }
-                """
-                        + assigned;
-            case CONSTRUCTOR ->
-                """
+                """ + assigned;
+            case CONSTRUCTOR -> """
                 public class $CLASS {
                 [private final $TYPE field#; public $TYPE getField#() { return field#; }]
                 @JsonCreator public $CLASS([$FORMAT @JsonProperty("field#") $TYPE field#,]) { [this.field# = field#;] }
-                """
-                        + constructed;
-            case BUILDER ->
-                """
+                """ + constructed;
+            case BUILDER -> """
                 @JsonDeserialize(builder = $CLASS.Builder.class) public class $CLASS {
                 [private final $TYPE mField#; $FORMAT public $TYPE getField#() { return mField#; }]
                 private $CLASS([$TYPE field#,]) { [mField# = field#;] }
                 public static class Builder {
                     [$TYPE field# = $INITIAL; $FORMAT public Builder withField#($TYPE v) { field# = v; return this; }]
                     public $CLASS build() { return new $CLASS([field#,]); } }
-                """
-                        + constructed;
-            case LOMBOK_DATA ->
-                """
+                """ + constructed;
+            case LOMBOK_DATA -> """
                 @lombok.Data public class $CLASS { [$FORMAT private $TYPE field# = $INITIAL;]
                 @lombok.Getter(lazy = true) private final String label = "label".trim();
-                """
-                        + assigned;
+                """ + assigned;
             case LOMBOK_VALUE -> "@lombok.Value public class $CLASS { [$FORMAT $TYPE field#;]" + constructed;
-            case LOMBOK_JACKSONIZED ->
-                """
+            case LOMBOK_JACKSONIZED -> """
                 @lombok.Value @lombok.Builder @lombok.extern.jackson.Jacksonized
                 public class $CLASS { [$FORMAT @lombok.Builder.Default $TYPE field# = $INITIAL;]
-                """
-                        + constructed;
+                """ + constructed;
             case KOTLIN_DATA -> "data class $CLASS([$FORMAT val field#: $TYPE,]) {" + kotlin;
             case KOTLIN_DEFAULTS -> "class $CLASS([$FORMAT var field#: $TYPE = $INITIAL,]) {" + kotlin;
-            case KOTLIN_BEAN ->
-                """
+            case KOTLIN_BEAN -> """
                 class $CLASS() { [$FORMAT var field#: $TYPE = $INITIAL;]
                 private constructor([value#: $TYPE,]) : this() { [field# = value#;] }
-                """
-                        + kotlin;
+                """ + kotlin;
         };
     }
 

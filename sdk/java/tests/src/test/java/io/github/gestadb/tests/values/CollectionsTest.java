@@ -139,8 +139,9 @@ class CollectionsTest {
     @Test
     void refusesElementsThatNothingCanSort() {
         record Orders(SortedSet<Order> all) {}
-        assertThrows(GestaException.class, () -> Data.json("{\"all\":[{\"price\":1}]}")
-                .as(Orders.class));
+        assertThrows(
+                GestaException.class,
+                () -> Data.json("{\"all\":[{\"price\":1}]}").as(Orders.class));
     }
 
     @Test
@@ -155,7 +156,8 @@ class CollectionsTest {
 
     @Test
     void anAnnotationOverridesTheInitialClass() {
-        record Tags(@JsonDeserialize(as = LinkedHashSet.class) Set<String> all) {}
+        record Tags(
+                @JsonDeserialize(as = LinkedHashSet.class) Set<String> all) {}
         assertInstanceOf(
                 LinkedHashSet.class,
                 Handler.load(() -> new Tags(new HashSet<>()), "{\"all\":[]}").all());

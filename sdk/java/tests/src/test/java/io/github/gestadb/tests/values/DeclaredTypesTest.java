@@ -100,16 +100,13 @@ class DeclaredTypesTest {
 
     @Test
     void agreesWithTheCodec() {
-        JsonNode sample = DeclaredType.parse(
-                """
+        JsonNode sample = DeclaredType.parse("""
                 {"amount": "1.50", "at": "2020-01-01T00:00:00Z", "zoned": "2020-01-01T00:00:00Z[UTC]", "age": "PT1S",
                  "blob": "", "letter": "a", "id": "1", "count": {"value": 1}, "rank": 1, "note": null, "files": {},
                  "sizes": [], "colors": [], "tree": {"_gesta_type": "Empty"}, "payment": {"kind": "card", "digits": 1}}
                 """);
         DeclaredType.check(Rich.class, sample, new Random(Long.getLong("seed", 1)), 200);
-        assertOutline(
-                Rich.class,
-                """
+        assertOutline(Rich.class, """
                 {age: duration, amount: decimal, sum?: alias of amount, at: date-time, blob: byte,
                 colors: [(RED,green)], count?: {value: int64}|null, files: map of [byte|null]|null, id: int64,
                 letter: string, note?: {value: string}|null, payment: {digits: integer, kind: card},
@@ -139,9 +136,7 @@ class DeclaredTypesTest {
 
     @Test
     void namesTheFormats() {
-        assertOutline(
-                Scalars.class,
-                """
+        assertOutline(Scalars.class, """
                 {a: integer, b: currency, c: date-time, d: local-date-time, e: local-time, f: locale, g: month-day,
                 h: date-time, i: time, j: period, k: uri-reference, l: year-month, m: zone, n: zone-offset, o: integer,
                 p: decimal, q: refined string}
@@ -197,9 +192,7 @@ class DeclaredTypesTest {
 
     @Test
     void marksWhatItCannotExpress() {
-        assertOutline(
-                Refined.class,
-                """
+        assertOutline(Refined.class, """
                 {checked: refined {value: integer}, flat: refined open {id: integer}, keyed: refined map of int64|null,
                 open: refined open {}, setter: refined {name?: string|null}}
                 """);
