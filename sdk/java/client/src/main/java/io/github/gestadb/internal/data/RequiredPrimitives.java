@@ -11,6 +11,7 @@ import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.deser.CreatorProperty;
 import tools.jackson.databind.deser.ValueDeserializerModifier;
+import tools.jackson.databind.deser.jdk.NumberDeserializers;
 import tools.jackson.databind.deser.std.DelegatingDeserializer;
 import tools.jackson.databind.exc.MismatchedInputException;
 
@@ -83,10 +84,18 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
                 throw missing(parameter);
             }
             try {
-                return super.getAbsentValue(context);
+                // Jackson 3.1 refuses a missing int as it refuses null, but 3.3 returns 0. A bean with "int limit = 5"
+                // would then read {} as 0, because BeanDefaults supplies the 5 only after a refusal.
+                return isJacksons(_delegatee) ? getNullValue(context) : super.getAbsentValue(context);
             } catch (MismatchedInputException e) {
                 throw missing(parameter);
             }
+        }
+
+        private static boolean isJacksons(ValueDeserializer<?> deserializer) {
+            return deserializer instanceof DelegatingDeserializer wrapper
+                    ? isJacksons(wrapper.getDelegatee())
+                    : deserializer.getClass().getEnclosingClass() == NumberDeserializers.class;
         }
 
         private static Refusal missing(String name) {
