@@ -3,6 +3,7 @@ package io.github.gestadb.internal.data;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import java.util.List;
 import tools.jackson.databind.BeanDescription;
+import tools.jackson.databind.PropertyName;
 import tools.jackson.databind.SerializationConfig;
 import tools.jackson.databind.introspect.BeanPropertyDefinition;
 import tools.jackson.databind.ser.BeanPropertyWriter;
@@ -23,6 +24,16 @@ final class ReadableProperties extends ValueSerializerModifier {
                 writers.removeIf(
                         writer -> !writer.isVirtual() && writer.getName().equals(property.getName()));
             }
+        }
+        JsonTypeInfo.Value tag =
+                config.getAnnotationIntrospector().findPolymorphicTypeInfo(config, bean.getClassInfo());
+        if (tag != null && tag.getInclusionType() == JsonTypeInfo.As.PROPERTY) {
+            String own = tag.getPropertyName();
+            String name = own == null || own.isEmpty() ? tag.getIdType().getDefaultPropertyName() : own;
+            writers.replaceAll(writer -> writer.getClass() == BeanPropertyWriter.class
+                            && writer.getName().equals(name)
+                    ? new RepeatedTypeId(writer)
+                    : writer);
         }
         return writers;
     }
@@ -46,5 +57,30 @@ final class ReadableProperties extends ValueSerializerModifier {
         return Types.members(type).stream()
                 .anyMatch(
                         member -> !member.ignored() && member.field().getName().equals(property.getInternalName()));
+    }
+
+    /**
+     * A property that has the name of its class's type ID, as in {@code @JsonTypeInfo(property = "type") record
+     * Cat(String type)}. From 3.2 on, Jackson refuses such a class, because it would write the name twice. JsonCodec
+     * removes the duplicate, so this writer reports no conflict.
+     */
+    private static final class RepeatedTypeId extends BeanPropertyWriter {
+        RepeatedTypeId(BeanPropertyWriter standard) {
+            super(standard);
+        }
+
+        private RepeatedTypeId(BeanPropertyWriter standard, PropertyName name) {
+            super(standard, name);
+        }
+
+        @Override
+        protected BeanPropertyWriter _new(PropertyName name) {
+            return new RepeatedTypeId(this, name);
+        }
+
+        @Override
+        public boolean wouldConflictWithName(PropertyName name) {
+            return false;
+        }
     }
 }
