@@ -63,6 +63,15 @@ public final class Json {
     public static final String CONTENT_TYPE = "application/json";
 
     private static final JsonFormat.Value AS_STRING = JsonFormat.Value.forShape(JsonFormat.Shape.STRING);
+
+    /**
+     * Without this feature, which 3.1 lacks, Jackson no longer sets a field that is also an external type ID. A bean
+     * would read {@code {"method": "card", "details": {}}} without its method.
+     */
+    private static final MapperFeature[] EXTERNAL_TYPE_IDS = Stream.of(MapperFeature.values())
+            .filter(feature -> feature.name().equals("EXTERNAL_TYPE_ID_ALWAYS_VISIBLE"))
+            .toArray(MapperFeature[]::new);
+
     private static final List<JacksonModule> KOTLIN = kotlinModule();
     private static final Map<Object, JacksonModule> MODULES = new LinkedHashMap<>();
     private static final List<Runnable> CACHE_RESETS = new CopyOnWriteArrayList<>();
@@ -99,6 +108,7 @@ public final class Json {
 
     private static JsonMapper.Builder storedFormat() {
         return JsonMapper.builder()
+                .enable(EXTERNAL_TYPE_IDS)
                 .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER) // The JDK's digits depend on its version.
                 .disable(EnumFeature.READ_ENUMS_USING_TO_STRING, EnumFeature.WRITE_ENUMS_USING_TO_STRING)
                 .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)

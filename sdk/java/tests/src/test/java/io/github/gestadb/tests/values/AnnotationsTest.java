@@ -279,6 +279,35 @@ class AnnotationsTest {
         assertThrows(GestaException.class, () -> Data.of(new Cat("Dog")));
     }
 
+    @JsonTypeName("card")
+    record Visa(String number) {}
+
+    @Test
+    void readsAnExternalTypeIdThatIsAlsoAProperty() {
+        record Receipt(
+                String method,
+
+                @JsonTypeInfo(
+                        use = JsonTypeInfo.Id.NAME,
+                        include = JsonTypeInfo.As.EXTERNAL_PROPERTY,
+                        property = "method")
+                @JsonSubTypes(@JsonSubTypes.Type(Visa.class))
+                Object details) {}
+        var stored = Data.json("{\"method\":\"card\",\"details\":{\"number\":\"4\"}}");
+        assertEquals(new Receipt("card", new Visa("4")), stored.as(Receipt.class));
+        var bean = stored.as(ReceiptBean.class);
+        assertEquals("card", bean.method);
+        assertEquals(new Visa("4"), bean.details);
+    }
+
+    static final class ReceiptBean {
+        public String method = "";
+
+        @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.EXTERNAL_PROPERTY, property = "method")
+        @JsonSubTypes(@JsonSubTypes.Type(Visa.class))
+        public Object details = "";
+    }
+
     static final class Delegating {
         private final String name;
 
