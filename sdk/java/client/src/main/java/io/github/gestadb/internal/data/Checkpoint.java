@@ -232,6 +232,7 @@ public final class Checkpoint {
     }
 
     /** Compares references, except that reading a primitive boxes it each time. */
+    @SuppressWarnings("ReferenceEquality")
     private static boolean same(@Nullable Object a, @Nullable Object b) {
         return a == b || (a != null && Types.isBuiltIn(a.getClass()) && Layout.isImmutable(a) && a.equals(b));
     }

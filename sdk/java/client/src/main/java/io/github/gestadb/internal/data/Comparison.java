@@ -206,6 +206,7 @@ final class Comparison {
     }
 
     /** Compares instances of a class, which may refer to each other and cache computed values. */
+    @SuppressWarnings("ReferenceEquality") // Equal copies would hide that a shared object was duplicated.
     private void compareInstances(Layout layout, Object original, Object copy) {
         if (compared == null) {
             compared = new IdentityHashMap<>();

@@ -23,6 +23,7 @@ final class Helpers {
     }
 
     /** Reports whether two objects show no difference, but may have a hidden one, such as the seed of a Random. */
+    @SuppressWarnings("ReferenceEquality") // An object has no hidden difference from itself.
     static boolean areOpaque(@Nullable Object original, @Nullable Object copy) {
         if (original == null || copy == null || original == copy || original.getClass() != copy.getClass()) {
             return false;

@@ -23,6 +23,7 @@ import tools.jackson.databind.PropertyName;
  * Moves the content of each decoded collection into the collection that its field initially has. JSON does not record a
  * collection's class, so Jackson would replace the TreeMap in a field of type Map with a LinkedHashMap.
  */
+@SuppressWarnings("ReferenceEquality") // A replacement equals the original, so only its identity shows the change.
 final class InitialCollections {
     private final boolean state;
     private final boolean started;

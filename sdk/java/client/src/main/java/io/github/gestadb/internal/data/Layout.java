@@ -9,6 +9,7 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -151,7 +152,7 @@ record Layout(Kind kind, List<Slot> slots) {
             bean.findProperties().stream()
                     .filter(BeanPropertyDefinition::couldSerialize)
                     .forEach(property -> names.add(property.getInternalName()));
-            return names;
+            return Collections.unmodifiableSet(names);
         } catch (JacksonException | IllegalArgumentException e) { // An ignored field may have any class.
             return Set.of();
         }

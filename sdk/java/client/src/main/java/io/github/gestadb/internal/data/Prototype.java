@@ -4,6 +4,7 @@ import java.lang.reflect.Constructor;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -33,6 +34,7 @@ record Prototype(Object value, Object twin) {
         return FACTORIES.apply(decoded.getClass()).prototype(decoded);
     }
 
+    @SuppressWarnings("ReferenceEquality") // Equal objects can still be changed separately.
     boolean isShared() {
         return value == twin;
     }
@@ -51,14 +53,14 @@ record Prototype(Object value, Object twin) {
         if (value instanceof Map<?, ?> map) {
             Map<?, ?> twins = new HashMap<>((Map<?, ?>) twin);
             map.forEach((key, element) -> elements.put(key, of(element, twins.get(key))));
-            return elements;
+            return Collections.unmodifiableMap(elements);
         }
         Object[] content = Containers.content(value);
         Object[] twins = Containers.content(twin);
         for (int i = 0; i < Math.min(content.length, twins.length); i++) {
             elements.put(i, of(content[i], twins[i]));
         }
-        return elements;
+        return Collections.unmodifiableMap(elements);
     }
 
     private static boolean hasSpecialCollection(@Nullable Object value, int depth) {

@@ -68,8 +68,8 @@ class CollectionsTest {
     static final class Desk {
         public Map<String, Integer> scores = new HashMap<>();
         public Set<String> ranking = new TreeSet<>(Comparator.comparing(name -> scores.get(name)));
-        public PriorityQueue<Order> orders = new PriorityQueue<>(Comparator.comparing(Order::price));
-        public SortedSet<Order> sorted = new TreeSet<>(Comparator.comparing(Order::price));
+        public PriorityQueue<Order> orders = new PriorityQueue<>(Comparator.comparingInt(Order::price));
+        public SortedSet<Order> sorted = new TreeSet<>(Comparator.comparingInt(Order::price));
         public Map<Integer, String> recent = new LinkedHashMap<>(16, 0.75f, true);
         public Map<String, Set<Integer>> groups = new HashMap<>(Map.of("fixed", new TreeSet<>()));
         public List<Desk> children = new ArrayList<>();
