@@ -33,41 +33,43 @@
   </modules>
   <properties>
     <revision>0.7.0</revision>
+    <!-- Applications on Java 17 must be able to upgrade the SDK. -->
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <grpc.version>1.85.1</grpc.version>
+    <grpc.version>1.86.0</grpc.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
+    <slf4j.version>2.0.20</slf4j.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
+    <!-- The published modules compile against these older versions, and development/pom.xml sets the latest ones.
+         Code from this protoc also runs on protobuf-java 4. -->
+    <jackson.version>3.1.10</jackson.version>
     <junit.version>5.13.1</junit.version>
-    <opentelemetry.version>1.55.0</opentelemetry.version>
-    <slf4j.version>2.0.17</slf4j.version>
-    <spring-boot.version>4.2.0</spring-boot.version>
-    <!-- The oldest supported versions. Code from this protoc also runs on protobuf-java 4. -->
-    <jackson.version>3.1.8</jackson.version>
-    <protobuf.version>3.25.8</protobuf.version>
+    <protobuf.version>3.25.9</protobuf.version>
   </properties>
   <build>
     <pluginManagement>
       <plugins>
         <plugin>
           <artifactId>maven-compiler-plugin</artifactId>
-          <version>3.13.0</version>
+          <version>3.16.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.5.4</version>
+          <version>3.7.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.4.2</version>
+          <version>3.5.1</version>
           <configuration>
             <archive>
               <manifestEntries>
@@ -78,7 +80,7 @@
         </plugin>
         <plugin>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.11.0</version>
           <configuration>
             <includeScope>runtime</includeScope>
           </configuration>
@@ -112,7 +114,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
-        <version>1.7.3</version>
+        <version>1.10.2</version>
         <configuration>
           <flattenMode>oss</flattenMode>
           <updatePomFile>true</updatePomFile>
@@ -157,7 +159,7 @@
                 <path>
                   <groupId>com.google.errorprone</groupId>
                   <artifactId>error_prone_core</artifactId>
-                  <version>2.42.0</version>
+                  <version>2.54.0</version>
                 </path>
                 <path>
                   <groupId>com.uber.nullaway</groupId>
@@ -176,7 +178,7 @@
         <plugins>
           <plugin>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.3.1</version>
+            <version>3.5.0</version>
             <executions>
               <execution>
                 <goals>
@@ -187,7 +189,7 @@
           </plugin>
           <plugin>
             <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.11.2</version>
+            <version>3.12.0</version>
             <configuration>
               <doclint>all,-missing</doclint>
               <detectOfflineLinks>false</detectOfflineLinks>

@@ -3,14 +3,14 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.github.gestadb</groupId>
-    <artifactId>gestadb-parent</artifactId>
+    <artifactId>gestadb-development</artifactId>
     <version>${revision}</version>
+    <relativePath>../development</relativePath>
   </parent>
   <artifactId>gestadb-bench</artifactId>
   <description>One application for Gesta and for PostgreSQL.</description>
   <properties>
     <module.name>io.github.gestadb.bench</module.name>
-    <maven.install.skip>true</maven.install.skip>
   </properties>
   <dependencies>
     <dependency>
@@ -26,12 +26,12 @@
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>
-      <version>7.0.2</version>
+      <version>7.1.0</version>
     </dependency>
     <dependency>
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>
-      <version>42.7.8</version>
+      <version>42.7.15</version>
     </dependency>
   </dependencies>
   <build>

@@ -3,14 +3,14 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.github.gestadb</groupId>
-    <artifactId>gestadb-parent</artifactId>
+    <artifactId>gestadb-development</artifactId>
     <version>${revision}</version>
+    <relativePath>../development</relativePath>
   </parent>
   <artifactId>gestadb-conformance</artifactId>
   <description>The programs that test/sdk and gesta conform run.</description>
   <properties>
     <module.name>io.github.gestadb.conformance</module.name>
-    <maven.install.skip>true</maven.install.skip>
   </properties>
   <dependencies>
     <dependency>

@@ -3,17 +3,17 @@
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>io.github.gestadb</groupId>
-    <artifactId>gestadb-parent</artifactId>
+    <artifactId>gestadb-development</artifactId>
     <version>${revision}</version>
+    <relativePath>../development</relativePath>
   </parent>
   <artifactId>gestadb-tests</artifactId>
   <description>The tests of all modules. They need gesta in PATH.</description>
   <properties>
     <module.name>io.github.gestadb.tests</module.name>
-    <maven.install.skip>true</maven.install.skip>
     <!-- Lombok is only for the classes that a test generates. -->
     <maven.compiler.proc>none</maven.compiler.proc>
-    <argLine>-Xmx96m -XX:TieredStopAtLevel=1</argLine>
+    <argLine>-Xmx96m -XX:TieredStopAtLevel=1 --enable-native-access=ALL-UNNAMED</argLine>
   </properties>
   <dependencies>
     <dependency>
@@ -43,31 +43,30 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>${junit.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-launcher</artifactId>
-      <version>1.13.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>net.jqwik</groupId>
       <artifactId>jqwik</artifactId>
+      <!-- From 1.10 on, jqwik restricts its use, and prints unrelated instructions in the test output. -->
       <version>1.9.3</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>2.21.4</version>
+      <version>2.23.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.13.2</version>
+      <version>2.15.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -89,19 +88,18 @@
         <dependency>
           <groupId>org.jetbrains.kotlin</groupId>
           <artifactId>kotlin-compiler-embeddable</artifactId>
-          <version>2.2.21</version>
+          <version>2.5.0</version>
           <scope>test</scope>
         </dependency>
         <dependency>
           <groupId>org.jetbrains.kotlin</groupId>
           <artifactId>kotlin-reflect</artifactId>
-          <version>2.2.21</version>
+          <version>2.5.0</version>
           <scope>test</scope>
         </dependency>
         <dependency>
           <groupId>tools.jackson.module</groupId>
           <artifactId>jackson-module-kotlin</artifactId>
-          <version>${jackson.version}</version>
           <scope>test</scope>
         </dependency>
       </dependencies>

@@ -185,7 +185,7 @@ public final class Driver {
         var canceled = new CompletableFuture<Boolean>();
         cancellations.put(call.path("id").asLong(), canceled);
         var future = gesta.async().execute(command(call));
-        var unused = canceled.thenAccept(future::cancel);
+        var _ = canceled.thenAccept(future::cancel);
         Outcome<?> outcome = future.join();
         var reply = outcome.reply().map(data -> data.as(JsonNode.class));
         return Map.of("revision", outcome.revision(), "reply", reply, "repeated", outcome.repeated());

@@ -354,8 +354,8 @@ class NodeTest {
         try (var client =
                 builder.tokenSource(token::get).executor(Runnable::run).build()) {
             var status = client.async().status();
-            var call = status.thenApply(unused -> client.status());
-            var read = status.thenApply(unused -> client.read(Read.topic("t")).toList());
+            var call = status.thenApply(_ -> client.status());
+            var read = status.thenApply(_ -> client.read(Read.topic("t")).toList());
             token.complete("");
             for (var nested : List.of(call, read)) {
                 var error = assertThrows(ExecutionException.class, nested::get);

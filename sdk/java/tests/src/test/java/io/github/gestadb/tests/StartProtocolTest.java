@@ -74,7 +74,7 @@ class StartProtocolTest {
         try (var running = starting.get()) {
             assertEquals(request.toBuilder().setResumed("own").build(), resumed.next(StartBuildRequest.parser()));
             var lists = node.collect("Queries/ListTables");
-            var unused = running.client().async().tables();
+            var _ = running.client().async().tables();
             assertEquals("own", lists.take().next(ListTablesRequest.parser()).getTables());
         }
         resumed.canceled.await();

@@ -54,7 +54,7 @@ class LateAttemptTest {
                 var timely = new Probe(request, false);
                 cluster.loop.execute(() -> List.of(late, timely).forEach(connection::send));
                 var sent = timely.answered.thenApplyAsync(
-                        unused -> late.answered.isDone() || late.carrier.withdraw(false), cluster.loop);
+                        _ -> late.answered.isDone() || late.carrier.withdraw(false), cluster.loop);
                 assertFalse(sent.join(), "the late attempt must not be sent");
             }
         } finally {

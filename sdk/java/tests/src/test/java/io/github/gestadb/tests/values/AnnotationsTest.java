@@ -380,7 +380,7 @@ class AnnotationsTest {
 
         var inspect = Command.newBuilder().setName("Inspect").build();
         var snapshots = new Session.Snapshots(0, false);
-        var error = assertThrows(GestaException.class, () -> session.execute(inspect, snapshots, unused -> {}));
+        var error = assertThrows(GestaException.class, () -> session.execute(inspect, snapshots, _ -> {}));
         assertEquals("state.value", error.details().get("field"));
     }
 

@@ -182,7 +182,7 @@ final class ClassGenerator {
                 new ArrayList<>(List.of(java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classPath));
         command.addAll(
                 kotlin
-                        ? List.of("org.jetbrains.kotlin.cli.jvm.K2JVMCompiler", "-no-stdlib", "-jvm-target", "17")
+                        ? List.of("org.jetbrains.kotlin.cli.jvm.K2JVMCompiler", "-no-stdlib", "-jvm-target", "25")
                         : List.of("com.sun.tools.javac.Main", "-parameters", "-processorpath", classPath));
         command.addAll(List.of("-nowarn", "-cp", classPath, "-d", directory.toString()));
         for (Generated generated : classes) {
