@@ -97,81 +97,84 @@ record Account(String owner, long limit, long balance, Map<String, Long> holds) 
             .build();
 
     private Decision<? extends Event> decide(Command command, CommandContext context) {
-        if (command instanceof Open open) {
-            long overdraft = open.limit().orElse(0);
-            require(owner.isEmpty(), "already_open");
-            require(!open.owner().isEmpty() && overdraft >= 0, "invalid_owner");
-            return withBalance(new Opened(open.owner(), overdraft));
-        } else if (command instanceof DepositEach each) {
-            return Decision.acceptAll(
-                    each.amounts().stream().map(Deposited::new).toList());
-        } else if (command instanceof Annotate annotate) {
-            return Decision.reply(annotate.note());
-        } else if (command instanceof Crash crash) {
-            if (crash.in().equals("decide")) {
-                throw new IllegalStateException("crashed in decide");
+        return switch (command) {
+            case Open open -> {
+                long overdraft = open.limit().orElse(0);
+                require(owner.isEmpty(), "already_open");
+                require(!open.owner().isEmpty() && overdraft >= 0, "invalid_owner");
+                yield withBalance(new Opened(open.owner(), overdraft));
             }
-            return Decision.accept(new Deposited(1), new Crashed());
-        } else if (command instanceof TransferFailed failed) {
-            return Decision.accept(new TransferReturned(
-                    failed.failure().key(), failed.failure().code()));
-        } else if (command instanceof Schedule schedule) {
-            var deposit = ENTITY.command(schedule.to().orElse(context.key()), new Deposit(schedule.amount()));
-            var timer = Action.timer(schedule.name(), context.now().plusMillis(schedule.afterMillis()), deposit);
-            return Decision.accept(new Scheduled(schedule.name())).withActions(timer);
-        } else if (command instanceof Unschedule unschedule) {
-            List<String> names = unschedule.names();
-            return Decision.acceptAll(names.stream().map(Unscheduled::new).toList())
-                    .withActions(names.stream().map(Action::cancel).toArray(Action[]::new));
-        }
-        require(!owner.isEmpty(), "not_open");
-        return decideWhileOpen(command, context);
+            case DepositEach(var amounts) ->
+                Decision.acceptAll(amounts.stream().map(Deposited::new).toList());
+            case Annotate annotate -> Decision.reply(annotate.note());
+            case Crash crash -> {
+                if (crash.in().equals("decide")) {
+                    throw new IllegalStateException("crashed in decide");
+                }
+                yield Decision.accept(new Deposited(1), new Crashed());
+            }
+            case TransferFailed(var failure) -> Decision.accept(new TransferReturned(failure.key(), failure.code()));
+            case Schedule schedule -> {
+                var deposit = ENTITY.command(schedule.to().orElse(context.key()), new Deposit(schedule.amount()));
+                var timer = Action.timer(schedule.name(), context.now().plusMillis(schedule.afterMillis()), deposit);
+                yield Decision.accept(new Scheduled(schedule.name())).withActions(timer);
+            }
+            case Unschedule(var names) ->
+                Decision.acceptAll(names.stream().map(Unscheduled::new).toList())
+                        .withActions(names.stream().map(Action::cancel).toArray(Action[]::new));
+            default -> decideWhileOpen(command, context);
+        };
     }
 
     private Decision<? extends Event> decideWhileOpen(Command command, CommandContext context) {
-        if (command instanceof Deposit deposit) {
-            require(deposit.amount() > 0, "invalid_amount");
-            return withBalance(new Deposited(deposit.amount()));
-        } else if (command instanceof Withdraw withdraw) {
-            return ifAvailable(withdraw.amount(), withBalance(new Withdrawn(withdraw.amount())));
-        } else if (command instanceof Hold hold) {
-            require(!holds.containsKey(hold.id()), "hold_exists");
-            return ifAvailable(hold.amount(), withBalance(new Held(hold.id(), hold.amount())));
-        } else if (command instanceof Capture capture) {
-            require(holds.containsKey(capture.id()), "unknown_hold");
-            return withBalance(new Captured(capture.id()));
-        } else if (command instanceof Release release) {
-            require(holds.containsKey(release.id()), "unknown_hold");
-            return withBalance(new Released(release.id()));
-        } else if (command instanceof Transfer transfer) {
-            long amount = transfer.amount();
-            var deposit = ENTITY.command(transfer.to(), new Deposit(amount)).withMetadata("from", context.key());
-            var send = Action.send(deposit).onFailure(TransferFailed.class);
-            return ifAvailable(amount, Decision.accept(new Withdrawn(amount)).withActions(send));
-        }
-        require(balance == 0 && holds.isEmpty(), "not_empty");
-        return Decision.accept(new Closed()).andDelete();
+        require(!owner.isEmpty(), "not_open");
+        return switch (command) {
+            case Deposit(long amount) -> {
+                require(amount > 0, "invalid_amount");
+                yield withBalance(new Deposited(amount));
+            }
+            case Withdraw(long amount) -> ifAvailable(amount, withBalance(new Withdrawn(amount)));
+            case Hold(String id, long amount) -> {
+                require(!holds.containsKey(id), "hold_exists");
+                yield ifAvailable(amount, withBalance(new Held(id, amount)));
+            }
+            case Capture(String id) -> {
+                require(holds.containsKey(id), "unknown_hold");
+                yield withBalance(new Captured(id));
+            }
+            case Release(String id) -> {
+                require(holds.containsKey(id), "unknown_hold");
+                yield withBalance(new Released(id));
+            }
+            case Transfer(String to, long amount) -> {
+                var deposit = ENTITY.command(to, new Deposit(amount)).withMetadata("from", context.key());
+                var send = Action.send(deposit).onFailure(TransferFailed.class);
+                yield ifAvailable(amount, Decision.accept(new Withdrawn(amount)).withActions(send));
+            }
+            default -> { // Close
+                require(balance == 0 && holds.isEmpty(), "not_empty");
+                yield Decision.accept(new Closed()).andDelete();
+            }
+        };
     }
 
     private Account fold(Event event) {
         var nextHolds = new HashMap<>(holds);
         long change = 0;
-        if (event instanceof OpenedV1 opened) {
-            return fold(new Opened(opened.owner(), 0));
-        } else if (event instanceof Opened opened) {
-            return new Account(opened.owner(), opened.limit(), balance, holds);
-        } else if (event instanceof Deposited deposited) {
-            change = deposited.amount();
-        } else if (event instanceof Withdrawn withdrawn) {
-            change = -withdrawn.amount();
-        } else if (event instanceof Held held) {
-            nextHolds.put(held.id(), held.amount());
-        } else if (event instanceof Captured captured) {
-            change = -requireNonNull(nextHolds.remove(captured.id()));
-        } else if (event instanceof Released released) {
-            nextHolds.remove(released.id());
-        } else if (event instanceof Crashed) {
-            throw new IllegalStateException("crashed in fold");
+        switch (event) {
+            case OpenedV1 opened -> {
+                return fold(new Opened(opened.owner(), 0));
+            }
+            case Opened opened -> {
+                return new Account(opened.owner(), opened.limit(), balance, holds);
+            }
+            case Deposited(long amount) -> change = amount;
+            case Withdrawn(long amount) -> change = -amount;
+            case Held(String id, long amount) -> nextHolds.put(id, amount);
+            case Captured(String id) -> change = -requireNonNull(nextHolds.remove(id));
+            case Released(String id) -> nextHolds.remove(id);
+            case Crashed _ -> throw new IllegalStateException("crashed in fold");
+            case Closed _, TransferReturned _, Scheduled _, Unscheduled _ -> {}
         }
         return new Account(owner, limit, balance + change, Map.copyOf(nextHolds));
     }
