@@ -4,14 +4,21 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath />
   </parent>
   <groupId>example</groupId>
   <artifactId>bank</artifactId>
   <version>1</version>
   <properties>
+    <java.version>25</java.version>
     <gesta.version>0.7.0</gesta.version>
+    <!-- gRPC loads a native library. The JVM warns unless the tests, spring-boot:run and the jar allow that. -->
+    <native.access>--enable-native-access=ALL-UNNAMED</native.access>
+    <spring-boot.run.jvmArguments>${native.access}</spring-boot.run.jvmArguments>
+    <!-- The JVM also warns if Mockito attaches itself to the tests, or if it runs with class data sharing. -->
+    <mockito.jar>${settings.localRepository}/org/mockito/mockito-core/${mockito.version}/mockito-core-${mockito.version}.jar</mockito.jar>
+    <argLine>${native.access} "-javaagent:${mockito.jar}" -Xshare:off</argLine>
   </properties>
   <dependencies>
     <dependency>
@@ -44,6 +51,16 @@
       <plugin>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-maven-plugin</artifactId>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive>
+            <manifestEntries>
+              <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
+            </manifestEntries>
+          </archive>
+        </configuration>
       </plugin>
       <plugin>
         <groupId>com.diffplug.spotless</groupId>

@@ -5,6 +5,7 @@ package starter
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,13 +45,27 @@ func copyJavaSources(t *testing.T) string {
 func TestJava(t *testing.T) {
 	t.Parallel()
 	p := installJava(t, copyJavaSources(t))
-	if out := p.run("mvn -B spotless:check test"); !strings.Contains(out, "Tests run: 2, Failures: 0, Errors: 0, Skipped: 0") {
+	p.run("mvn -B spotless:check") // apart, because the JVM warns about the formatter
+	out := p.run("mvn -B test")
+	if !strings.Contains(out, "Tests run: 2, Failures: 0, Errors: 0, Skipped: 0") {
 		t.Errorf("want two passing tests:\n%s", out)
 	}
+	checkNoJVMWarning(t, out)
 
 	app := p.startDev("SERVER_PORT")
 	app.checkRoutes()
 	app.interrupt()
+	checkNoJVMWarning(t, app.output())
+}
+
+// jvmWarning matches the warnings of the JVM, but not those of Maven, which start with "[WARNING]".
+var jvmWarning = regexp.MustCompile(`WARNING: .*|VM warning: .*`)
+
+func checkNoJVMWarning(t *testing.T, output string) {
+	t.Helper()
+	if warnings := jvmWarning.FindAllString(output, -1); warnings != nil {
+		t.Errorf("want no warning from the JVM, got:\n%s", strings.Join(warnings, "\n"))
+	}
 }
 
 func TestJavaDeploymentFromGitURL(t *testing.T) {

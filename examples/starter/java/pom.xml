@@ -4,15 +4,22 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath />
   </parent>
   <groupId>com.example</groupId>
   <artifactId>box-office</artifactId>
   <version>0.1.0-SNAPSHOT</version>
   <properties>
+    <java.version>25</java.version>
     <!-- Gesta's SDK is not published; README.md shows how to install it. Maven never asks Central for a snapshot. -->
     <gesta.version>local-SNAPSHOT</gesta.version>
+    <!-- gRPC loads a native library. The JVM warns unless the tests, spring-boot:run and the jar allow that. -->
+    <native.access>--enable-native-access=ALL-UNNAMED</native.access>
+    <spring-boot.run.jvmArguments>${native.access}</spring-boot.run.jvmArguments>
+    <!-- The JVM also warns if Mockito attaches itself to the tests, or if it runs with class data sharing. -->
+    <mockito.jar>${settings.localRepository}/org/mockito/mockito-core/${mockito.version}/mockito-core-${mockito.version}.jar</mockito.jar>
+    <argLine>${native.access} "-javaagent:${mockito.jar}" -Xshare:off</argLine>
   </properties>
   <dependencies>
     <dependency>
@@ -45,6 +52,16 @@
       <plugin>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-maven-plugin</artifactId>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <configuration>
+          <archive>
+            <manifestEntries>
+              <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
+            </manifestEntries>
+          </archive>
+        </configuration>
       </plugin>
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
