@@ -29,8 +29,8 @@ type javaHost struct {
 var javaHosts = []javaHost{
 	{name: "boot 3", boot: "3.5.16"},
 	{name: "boot 3 with the oldest grpc", boot: "3.5.16", grpc: oldestGRPC},
-	{name: "boot 3 with its own netty", boot: "3.5.16", grpc: "1.85.1", ownNetty: true},
-	{name: "boot 4", boot: "4.2.0"},
+	{name: "boot 3 with its own netty", boot: "3.5.16", grpc: "1.86.0", ownNetty: true},
+	{name: "boot 4", boot: "4.2.1"},
 }
 
 // TestJavaHosts runs the tests of the example, and of its health endpoint, under each host's dependency management.

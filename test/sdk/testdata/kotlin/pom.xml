@@ -6,10 +6,26 @@
   <version>1</version>
   <properties>
     <gesta.version>0.7.0</gesta.version>
-    <kotlin.version>2.4.21</kotlin.version>
+    <kotlin.version>2.5.0</kotlin.version>
     <!-- The daemon would outlive the test. -->
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
   </properties>
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <groupId>tools.jackson</groupId>
+        <artifactId>jackson-bom</artifactId>
+        <version>3.3.1</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>com.google.protobuf</groupId>
+        <artifactId>protobuf-java</artifactId>
+        <version>4.37.1</version>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
   <dependencies>
     <dependency>
       <groupId>io.github.gestadb</groupId>
@@ -29,7 +45,6 @@
     <dependency>
       <groupId>tools.jackson.module</groupId>
       <artifactId>jackson-module-kotlin</artifactId>
-      <version>3.1.8</version>
     </dependency>
   </dependencies>
   <build>
@@ -39,7 +54,7 @@
         <artifactId>kotlin-maven-plugin</artifactId>
         <version>${kotlin.version}</version>
         <configuration>
-          <jvmTarget>17</jvmTarget>
+          <jvmTarget>25</jvmTarget>
           <sourceDirs>
             <sourceDir>${project.basedir}</sourceDir>
           </sourceDirs>
@@ -54,7 +69,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
         <executions>
           <execution>
             <goals>
