@@ -98,9 +98,17 @@ func (c *binaryCall) Eval(vars interpreter.Activation) ref.Val {
 	return interpreter.EvalActivation(vars, c.Exec)
 }
 
-// Exec evaluates the call.
+// Exec evaluates the call and counts its steps, which the library leaves to each node of a program.
 func (c *binaryCall) Exec(frame *interpreter.ExecutionFrame) ref.Val {
 	a, b := c.args[0].Exec(frame), c.args[1].Exec(frame)
+	result := c.resultOf(a, b)
+	if steps := frame.CostTracker(); steps != nil {
+		steps.EvalBinary(frame, c.ID(), c, a, b, result)
+	}
+	return result
+}
+
+func (c *binaryCall) resultOf(a, b ref.Val) ref.Val {
 	switch {
 	case types.IsError(a):
 		return a
