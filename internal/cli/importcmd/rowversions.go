@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/stabletext"
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
@@ -24,7 +25,7 @@ func rowEntry(key string, e *client.Event) string { return fmt.Sprintf("row %q %
 
 // rowVersionEntry returns the tally entry for an event's ID and exact content.
 func rowVersionEntry(key string, e *client.Event) string {
-	return fmt.Sprintf("version %q %s %q %s", key, e.ID, e.Type, e.Data)
+	return fmt.Sprintf("version %s %s %s %s", stabletext.Quote(key), e.ID, stabletext.Quote(e.Type), e.Data)
 }
 
 // resolveChangedRow applies --on-duplicate to a row whose ID was found, if the stored event has different content. It

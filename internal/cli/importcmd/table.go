@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/stabletext"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
 	"github.com/gesta-db/gesta/internal/cli/tabular"
@@ -214,7 +215,7 @@ func (im *importer) nextRow(generatesID bool) (l parsedLine, more bool) {
 	}
 	l.event = client.Event{Type: im.typ, ContentType: jsondata.TypeJSON, Data: row.JSON}
 	if generatesID {
-		fmt.Fprintf(r.prefix, "%q\n", row.Cells)
+		fmt.Fprintln(r.prefix, stabletext.Quote(row.Cells))
 		l.event.ID = fmt.Sprintf("row-%d-%x", r.count, r.prefix.Sum(nil)[:16])
 	}
 	if r.id >= 0 {

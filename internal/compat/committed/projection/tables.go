@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/text/stabletext"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -63,7 +64,7 @@ func (t *translator) helperOf(s *document.Source) *helper {
 			definition = append(definition, t.text(c.definition))
 		}
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q", definition))
+	sum := sha256.Sum256([]byte(stabletext.Quote(definition)))
 	h.key = fmt.Sprintf("key_%x", sum[:4])
 	return h
 }

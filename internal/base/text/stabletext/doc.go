@@ -1,0 +1,2 @@
+// Package stabletext quotes text in the same way in every release, for hashes that are stored.
+package stabletext
