@@ -5,11 +5,11 @@ import (
 	"encoding"
 	"encoding/json"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -90,11 +90,10 @@ func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
 			target = target.Elem()
 		}
 		parts := strings.Split(tag, ",")
-		if strings.ContainsFunc(parts[0], isInvalidInKey) {
-			parts[0] = ""
-		}
+		parts[0] = keyInTag(parts[0])
 		field := jsonField{StructField: f, key: cmp.Or(parts[0], f.Name), options: parts[1:], tagged: parts[0] != ""}
-		embedsStruct := f.Anonymous && target.Kind() == reflect.Struct
+		embedded := f.Anonymous || f.IsExported() && slices.Contains(field.options, "embed")
+		embedsStruct := embedded && target.Kind() == reflect.Struct
 		switch {
 		case isLock(f.Type) && f.Anonymous && !field.tagged:
 		case generated && (f.Name == "state" || f.Name == "sizeCache" || f.Name == "unknownFields"):
@@ -112,9 +111,15 @@ func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
 	return fields
 }
 
-// isInvalidInKey reports whether a character makes encoding/json ignore the name in a tag.
-func isInvalidInKey(c rune) bool {
-	return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c)
+// leadingIdentifier matches the part that encoding/json keeps of a malformed name, such as "it" of "it's".
+var leadingIdentifier = regexp.MustCompile(`^[\pL_][\pL\pN_]*`)
+
+// keyInTag returns the key that encoding/json reads from the name in a tag, or "" if it ignores the name.
+func keyInTag(name string) string {
+	if strings.ContainsAny(name, "\\'\"`") {
+		return leadingIdentifier.FindString(name)
+	}
+	return name
 }
 
 // isLock reports whether t is a mutex or a pointer to one.
