@@ -46,6 +46,7 @@ func fingerprint(identity *age.X25519Identity) string {
 
 // generateKey creates the repository key and stores it wrapped by userKey.
 func (r *Repository) generateKey(ctx context.Context, userKey string) (err error) {
+	//lint:ignore SA1019 Backup keys stay X25519 keys, which every release and the age command can use.
 	if r.identity, err = age.GenerateX25519Identity(); err != nil {
 		return err
 	}
