@@ -52,6 +52,7 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
     }
 
     private static final class Required extends DelegatingDeserializer {
+        /** The name of the required parameter, or null if a command may omit it. */
         private final @Nullable String parameter;
 
         Required(ValueDeserializer<?> standard, @Nullable String parameter) {
@@ -72,24 +73,30 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
                 return standard;
             }
             boolean hasOwnRule = creator.getMetadata().getValueNulls() != null;
-            return hasOwnRule || mayBeAbsent(context, creator) ? standard : new Required(standard, creator.getName());
+            return new Required(standard, hasOwnRule || mayBeAbsent(context, creator) ? null : creator.getName());
         }
 
         @Override
         public Object getAbsentValue(DeserializationContext context) {
             if (parameter == null) {
-                return super.getAbsentValue(context);
+                return standardAbsentValue(context);
             }
             if (context.getAttribute(ENFORCED) != null) {
                 throw missing(parameter);
             }
             try {
-                // Jackson 3.1 refuses a missing int as it refuses null, but 3.3 returns 0. A bean with "int limit = 5"
-                // would then read {} as 0, because BeanDefaults supplies the 5 only after a refusal.
-                return isJacksons(_delegatee) ? getNullValue(context) : super.getAbsentValue(context);
+                return standardAbsentValue(context);
             } catch (MismatchedInputException e) {
                 throw missing(parameter);
             }
+        }
+
+        /**
+         * Jackson 3.1 refuses a missing int as it refuses null, but 3.3 returns 0. A bean with "int limit = 5" would
+         * then read {} as 0, because BeanDefaults supplies the 5 only after a refusal.
+         */
+        private Object standardAbsentValue(DeserializationContext context) {
+            return isJacksons(_delegatee) ? getNullValue(context) : super.getAbsentValue(context);
         }
 
         private static boolean isJacksons(ValueDeserializer<?> deserializer) {

@@ -7,6 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.github.gestadb.Data;
 import io.github.gestadb.GestaException;
 import java.io.StringWriter;
@@ -48,6 +51,25 @@ class BeansTest {
         public AnnotatedOffer(String currency) {
             this.currency = currency;
         }
+    }
+
+    @JsonInclude(JsonInclude.Include.NON_DEFAULT)
+    public static final class SparseOffer {
+        public int limit = 5;
+
+        public SparseOffer() {}
+
+        public SparseOffer(int limit) {
+            this.limit = limit;
+        }
+    }
+
+    public record Skipping(@JsonSetter(nulls = Nulls.SKIP) int limit) {}
+
+    @Test
+    void doesNotReadAnOptionalPrimitiveAsZero() {
+        assertEquals(5, Data.json("{}").as(SparseOffer.class).limit);
+        assertThrows(GestaException.class, () -> Data.json("{}").as(Skipping.class));
     }
 
     @Test
