@@ -1,9 +1,11 @@
 """Writes what pydantic's JSON would lose: secrets, subclasses, the names of classes and time zones, and bytes."""
 
+import ast
 import base64
 import contextlib
 import dataclasses
 import functools
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextvars import ContextVar
@@ -303,13 +305,26 @@ def declared_exclusions(cls: type[Any]) -> frozenset[str]:
     names = set()
     for field in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
         # Annotated[Decimal, Field(exclude=True)] is excluded even if Decimal is imported only for the type checker.
-        options = [field.default, *get_args(field.type)]
+        options = [field.default, *_arguments_of(field.type, cls.__module__)]
         with contextlib.suppress(Exception):  # this may be the unknown annotation
             alone = type("Alone", (), {"__annotations__": {field.name: field.type}, "__module__": cls.__module__})
             options += get_args(get_type_hints(alone, include_extras=True)[field.name])
         if field.metadata.get("exclude") or any(isinstance(option, FieldInfo) and option.exclude for option in options):
             names.add(field.name)
     return frozenset(names)
+
+
+def _arguments_of(annotation: Any, module: str) -> Iterator[Any]:
+    """Yield the arguments of an annotation such as X[A, B], which may be a string, except those that are undefined."""
+    if not isinstance(annotation, str):
+        yield from get_args(annotation)
+        return
+    with contextlib.suppress(SyntaxError):
+        match ast.parse(annotation, mode="eval").body:
+            case ast.Subscript(slice=ast.Tuple(elts=arguments)):
+                for argument in arguments:
+                    with contextlib.suppress(Exception):
+                        yield eval(ast.unparse(argument), vars(sys.modules[module]))
 
 
 def _fields(node: Node) -> dict[str, Node]:
