@@ -42,6 +42,7 @@ def test_field_is_excluded_although_only_the_type_checker_knows_its_type():
     class Sale:
         price: int
         cost: Annotated[Decimal, Field(exclude=True)]
+        margin: "Annotated[Decimal | None, Field(exclude=True)]" = 1  # noqa: UP037
 
     assert _codec.encode([Sale(2, 1)])[1] == b'[{"price":2}]'
     assert _codec.encode_reply([Sale(2, 1)])[1] == b'[{"price":2}]'
@@ -107,3 +108,12 @@ def test_ambiguous_type_argument_is_reported_through_an_alias(caplog):
     _codec.decode(_codec.JSON, b'{"item":{"cents":1}}', Page[Entry])
     (message,) = caplog.messages
     assert "several members of the union" in message
+
+
+type OrRefund[T] = T | Refund
+
+
+def test_generic_alias_keeps_its_argument(caplog):
+    page = _codec.decode(_codec.JSON, b'{"item":{"line":{"cents":1}}}', Page[OrRefund[Order]])
+    assert page == Page(Order(Line(1)))
+    assert not caplog.messages

@@ -108,7 +108,8 @@ class Codec(Generic[T]):
     def _narrowed(self) -> "list[Codec[T]]":
         """For a generic class such as Page[A | B], the codecs of Page[A] and Page[B]."""
         generic: Any = get_origin(self._cls)
-        arguments = [getattr(argument, "__value__", argument) for argument in get_args(self._cls)]  # `type E = A | B`
+        # Expand `type E = A | B`, but not E[int], whose value would lack the int.
+        arguments = [a if get_origin(a) else getattr(a, "__value__", a) for a in get_args(self._cls)]
         if len(arguments) != 1 or get_origin(arguments[0]) not in (Union, UnionType) or not _is_class(generic):
             return []
         return [codec_for(generic[member]) for member in get_args(arguments[0])]
