@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/stabletext"
 	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
@@ -158,5 +159,5 @@ func (s *foldSample) hashState(ctx context.Context, at EntityRevision) (uint64, 
 		return 0, errs.New(errs.Invalid, "the handler cannot read the events of a sampled entity")
 	}
 	state := statediff.Canonical(payloadAsJSON(s.handler.conf.Schema, o.State.Payload, true))
-	return hashOf(fmt.Sprintf("%q %d %d %s", at.Key, at.Revision, o.State.Version, state)), nil
+	return hashOf(fmt.Sprintf("%s %d %d %s", stabletext.Quote(at.Key), at.Revision, o.State.Version, state)), nil
 }
