@@ -140,7 +140,7 @@ library: bin/.library/venv/installed build ## run the example web application at
 	  examples/library/run bin/.library/state
 
 bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requirements-dev.txt
-	python3 -m venv $(@D)
+	python3 -m venv --clear $(@D)
 	$(@D)/bin/pip install --quiet --no-compile --disable-pip-version-check -c sdk/python/requirements-dev.txt -r $< -e sdk/python
 	@touch $@
 
