@@ -146,7 +146,7 @@ func (o *httpOutcome) describe() (text string) {
 		text += fmt.Sprintf("%d+%d %s ", one.Revision, one.Events, one.Reply.Data)
 	}
 	if text == "" {
-		text = fmt.Sprintf("%d+%d %s state=%s ", o.Revision, o.Events, o.Reply.Data, o.State.Data)
+		text = fmt.Sprintf("%d+%d %s state=%s ", o.Revision, o.Events, o.Reply.Data, []byte(o.State.Data))
 	}
 	return text + fmt.Sprint("repeated=", o.Repeated)
 }
