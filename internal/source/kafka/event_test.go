@@ -26,7 +26,7 @@ func TestRecordConversion(t *testing.T) {
 	const trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC)
 	framed := "\x00\x00\x00\x00\x07{\"a\":1}"
-	k := newKafkaFixture(t, 1)
+	k := newKafkaFixture(t, 1, "message.timestamp.after.max.ms=9223372036854775807") // accepts the timestamp in microseconds
 	j := k.source()
 	for _, c := range []struct {
 		name   string
