@@ -43,5 +43,5 @@ expect((code, opened["meta"]["revision_number"]), (200, 1))
 expect(account.balance(Any.FromString(b64decode(opened["state"]))), 5)
 expect(send(""), (200, opened))
 expect(state(), (200, opened))
-said = "INTERNAL: HTTP command handler request failed with status 422 Unprocessable Entity: there is too little: 5 €"
+said = "INTERNAL: HTTP command handler request failed with status 422 Unprocessable Content: there is too little: 5 €"
 expect(send("-6"), (500, {"error": said}))
