@@ -81,6 +81,7 @@ func TestNumbersAndFunctions(t *testing.T) {
 		`[0.1, 1] == data.longs || {"a": 1} == {"b": 1} || data.none == {} || 0.2 in data.longs`:           `false`, `type(data.long) == double`: `true`,
 
 		`data.name.trim().upper()`: `"ZOË ÅNGSTRÖM"`, `lower(data.name)`: `" zoë ångström "`, `data.name.upperAscii()`: `" ZOë ÅNGSTRöM "`, `"ÅB".lowerAscii()`: `"Åb"`,
+		`"aɤ".upper()`: `"Aɤ"`, `"A\uA7CB".lower() == "a\uA7CB"`: `true`, // a pair of letters since Unicode 16
 		`data.name.substring(3, 6)`: `"ë Å"`, `key.substring(2)`: `"7"`, `key.substring(0, 99)`: `"o-7"`, `key.substring(99)`: `""`,
 		`data.name.indexOf("Å")`: `5`, `key.indexOf("x")`: `-1`, `key.replace("-", "::")`: `"o::7"`, `key.split("-")`: `["o","7"]`, `key.split("-")[1]`: `"7"`,
 		`tags.join(", ")`: `"eu, vip"`, `tags.join()`: `"euvip"`, `data.none.join(",")`: `""`,

@@ -12,6 +12,8 @@ import (
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+
+	"github.com/gesta-db/gesta/internal/base/text/stabletext"
 )
 
 // function is an addition to CEL's standard library. It can be called as f(x, y) or as x.f(y).
@@ -33,8 +35,8 @@ var functions = map[string]function{
 	"abs":   {params(cel.DynType), 0, cel.DoubleType, abs, roundSteps},
 	"sum":   {params(cel.ListType(cel.DynType)), 0, cel.DoubleType, sum, sumSteps},
 
-	"lower":      stringFunction(strings.ToLower),
-	"upper":      stringFunction(strings.ToUpper),
+	"lower":      stringFunction(stabletext.ToLower),
+	"upper":      stringFunction(stabletext.ToUpper),
 	"lowerAscii": stringFunction(onlyASCII(unicode.ToLower)),
 	"upperAscii": stringFunction(onlyASCII(unicode.ToUpper)),
 	"trim":       stringFunction(strings.TrimSpace),

@@ -1,2 +1,2 @@
-// Package stabletext quotes text in the same way in every release, for hashes that are stored.
+// Package stabletext quotes text and changes its case in the same way in every release, for values and hashes that are stored.
 package stabletext
