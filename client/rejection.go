@@ -1,7 +1,6 @@
 package client
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,15 +37,6 @@ func (r *Rejection) Error() string { return r.Code + ": " + r.Message }
 
 // rejectionCode is the error detail that holds the handler's rejection code.
 const rejectionCode = "rejection_code"
-
-// invalidField returns the path of the command field that could not be decoded, in the server's notation.
-func invalidField(err error) string {
-	var wrong *json.UnmarshalTypeError
-	if errors.As(err, &wrong) && wrong.Field != "" {
-		return "data." + wrong.Field
-	}
-	return "data"
-}
 
 // RejectionOf returns the handler's rejection that err represents, or nil if err is not a rejection.
 func RejectionOf(err error) *Rejection {

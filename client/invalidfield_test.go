@@ -1,0 +1,45 @@
+package client
+
+import "testing"
+
+// The expected paths are those of a program that was built with Go 1.26.
+func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
+	type line struct {
+		Quantity int `json:"qty"`
+	}
+	type Audit struct {
+		By string `json:"by"`
+	}
+	type place struct {
+		*Audit
+		Items  []line           `json:"items"`
+		Sizes  map[string]*line `json:"sizes"`
+		Grid   [][2]int         `json:"grid"`
+		Dotted int              `json:"a.b"`
+		Note   string
+	}
+	kind := &Entity[int, any, any]{
+		Kind:     "order",
+		Commands: Commands[any]{"Place": place{}},
+		Events:   Events[any]{"Placed": {0: line{}}},
+		Decide:   func(int, any, *About) (d Decision[any], err error) { return d, nil },
+		Fold:     func(s int, _ any) int { return s },
+	}
+	for data, want := range map[string]string{
+		`{"items":[{},{"qty":"x"}]}`:    "data.items.qty",
+		`{"sizes":{"xl":{"qty":"x"}}}`:  "data.sizes.qty",
+		`{"sizes":{"1.5":{"qty":"x"}}}`: "data.sizes.qty",
+		`{"sizes":{"qty":1}}`:           "data.sizes",
+		`{"grid":[[1,"x"]]}`:            "data.grid",
+		`{"note":1}`:                    "data.Note",
+		`{"ITEMS":1}`:                   "data.items",
+		`{"by":1}`:                      "data.Audit.by",
+		`{"a.b":"x"}`:                   "data.a.b",
+		`[]`:                            "data",
+	} {
+		_, err := kind.ReadCommand("Place", Payload{Data: []byte(data)})
+		if r := RejectionOf(err); r == nil || r.Details["field"] != want {
+			t.Errorf("%s: got %#v, want a rejection with the field %s", data, r, want)
+		}
+	}
+}
