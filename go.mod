@@ -18,7 +18,7 @@ require (
 	github.com/gomodule/redigo v1.9.3
 	github.com/google/go-cmp v0.7.0
 	github.com/google/pprof v0.0.0-20261213200306-ca7c90aa472b
-	github.com/itchyny/gojq v0.12.22
+	github.com/itchyny/gojq v0.12.20 // later versions refuse some jq programs that clusters can have stored
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/klauspost/compress v1.21.1
 	github.com/minio/minio-go/v7 v7.4.1

@@ -39,6 +39,9 @@ func TestRun(t *testing.T) {
 		{`. * 17000000`, `"x"`, `gives a result of more than`},
 		{`(. * 600000000) as $s | {a: last(range(1e18)), b: $s}`, `"x"`, `needs more than 512 MiB`},
 		{`. + 1`, `1`, `2`},
+		// Stored migrations can use these forms, which gojq refuses since 0.12.21.
+		{`def f($a): a; f(.)`, `1`, `1`},
+		{`@base64d`, `"YQ==x"`, `"a"`},
 	} {
 		if want := strings.Contains(c.input+c.want, "86400"); UsesDates(c.program) != want {
 			t.Errorf("UsesDates(%s) is not %t", c.program, want)
