@@ -3,6 +3,7 @@ package importer
 import (
 	"bytes"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -200,11 +201,8 @@ func (f *fake) nextRequest(s *fakeSyncable) *http.Request {
 		if entities != nil && s.checkpoint+1 == f.skip {
 			s.deadLetters++
 		} else if entities != nil {
-			var body bytes.Buffer
-			encoder := json.NewEncoder(&body)
-			encoder.SetEscapeHTML(false)
-			_ = encoder.Encode(map[string]any{"entities": entities})
-			q, _ := http.NewRequestWithContext(f.t.Context(), http.MethodPost, s.hook.URL.Text, &body)
+			body, _ := jsonv2.Marshal(map[string]any{"entities": entities}, keepNotation)
+			q, _ := http.NewRequestWithContext(f.t.Context(), http.MethodPost, s.hook.URL.Text, bytes.NewReader(body))
 			q.Header.Set("Idempotency-Key", strconv.Itoa(s.checkpoint+1))
 			return q
 		}

@@ -383,6 +383,15 @@ func TestLargeCommitIsSplit(t *testing.T) {
 	})
 }
 
+func TestDataKeepsItsNotation(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		all := []change{upsert("note", "a", "[\"<\u2028\"]"), upsert("note", "b", `["\u003c\u2028",1.50]`)}
+		f.fake.commit(all...)
+		f.succeed()
+		f.expect(all)
+	})
+}
+
 func TestCapturedEntities(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
 		f.fake.add(document.KindIngestable, "fees", `ingestable = {type = "sql"}

@@ -1,9 +1,10 @@
 package importer
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"net/http"
 	"slices"
 
@@ -83,19 +84,20 @@ func (l *loader) addPart(ctx context.Context, c committed.ImportedCommit) error 
 	return nil
 }
 
+// keepNotation encodes a json.RawMessage without adding escapes. A json.Encoder would always escape U+2028.
+var keepNotation = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.EscapeForJS(false))
+
 func (l *loader) flush(ctx context.Context) error {
 	if len(l.batch.Commits) == 0 {
 		return nil
 	}
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	encoder.SetEscapeHTML(false) // the data keeps its notation
-	if err := encoder.Encode(l.batch); err != nil {
+	body, err := jsonv2.Marshal(l.batch, keepNotation)
+	if err != nil {
 		return err
 	}
 	first := l.batch.Commits[0].Index
 	l.batch.Commits, l.batchBytes = nil, 0
-	err := l.to.call(ctx, http.MethodPost, "/v1/import", mimeJSON, body.Bytes(), nil)
+	err = l.to.call(ctx, http.MethodPost, "/v1/import", mimeJSON, body, nil)
 	switch errs.CodeOf(err) {
 	case errs.Invalid:
 		return withRemedy(err, "if the type's file is wrong, correct it and %s; otherwise, pass --exclude INDEX", emptyTarget)
