@@ -80,6 +80,7 @@ func New(o Options) (*Server, error) {
 		Handler: s.handler(), TLSConfig: config, MaxHeaderBytes: 64 * limits.KiB, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
 		ReadHeaderTimeout: o.Settings.ReadHeaderTimeout, ReadTimeout: o.Settings.ReadTimeout,
 		WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
+		MaxHeaderValueCount: 64 * limits.KiB, // only the size of the headers is limited
 	}
 	s.httpServer.RegisterOnShutdown(sync.OnceFunc(func() { close(s.closing) }))
 	return s, nil

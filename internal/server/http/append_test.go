@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -224,6 +225,26 @@ func TestCloudEventsBatch(t *testing.T) {
 		}
 	}
 	wantProblem(t, f.do("POST", "/v1/topics/x/events", batch, "Content-Type", "application/cloudevents-batch+json", "If-Match", "*"), 400, "invalid", "If-Match")
+}
+
+// limits.metadata_entries allows 1,024 attributes, but net/http accepts only 500 headers by default.
+func TestOnlyTheSizeOfHeadersIsLimited(t *testing.T) {
+	request, err := http.NewRequestWithContext(t.Context(), "POST", open(t).listen(t)+"/v1/streams/a/k/events", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Ce-Type", "Drawn")
+	for i := range 1024 {
+		request.Header.Set("X-"+strconv.Itoa(i), "a")
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != 201 {
+		t.Errorf("got %s, want 201", response.Status)
+	}
 }
 
 // In binary mode, the body is the data and the headers are the attributes.

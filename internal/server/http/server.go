@@ -118,6 +118,8 @@ func New(o Options) *Server {
 		Handler: srv, ReadHeaderTimeout: o.Settings.HeaderTimeout, WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
 		MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug), TLSConfig: o.TLS,
 		ConnContext: srv.withBudget,
+
+		MaxHeaderValueCount: maxHeaderBytes, // only the size of the headers is limited
 	}
 	return srv
 }

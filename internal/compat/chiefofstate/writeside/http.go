@@ -38,6 +38,7 @@ func (w *WriteSide) HTTP(o rpc.Options) *HTTPServer {
 	d := &HTTPServer{writeSide: w, opts: o}
 	d.server = &http.Server{
 		Handler: d.routes(), TLSConfig: o.TLS, MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
+		MaxHeaderValueCount: maxHeaderBytes, // only the size of the headers is limited
 	}
 	return d
 }
