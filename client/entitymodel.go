@@ -71,7 +71,7 @@ func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	}
 	m.mutableState = sharesMemory(reflect.TypeFor[S]())
 	var err error
-	if m.state, err = codecOf(reflect.TypeOf(m.initialState())); err != nil {
+	if m.state, err = definedCodec(reflect.TypeOf(m.initialState())); err != nil {
 		return nil, m.invalid("unsupported state type: %w", err)
 	}
 	if d.New != nil && m.state.encoding == asJSON {
@@ -85,6 +85,16 @@ func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 		return nil, err
 	}
 	return m, m.addEvents()
+}
+
+// definedCodec returns the codec for the type of a state, a command or an event.
+func definedCodec(t reflect.Type) (valueCodec, error) {
+	c, err := codecOf(t)
+	if f := c.traits.renamed; f != nil {
+		return c, fmt.Errorf("field %s in %v has the key %q since Go 1.27, but earlier versions stored it as %q; "+
+			"remove the name from its json tag", f.Name, t, f.key, f.Name)
+	}
+	return c, err
 }
 
 // newState returns the zero S, or a pointer to a zero value if S is a pointer type.
@@ -104,7 +114,7 @@ func (m *model[S, C, E]) invalid(format string, values ...any) error {
 func (m *model[S, C, E]) addCommands() error {
 	m.fields = map[string]*commandFields{}
 	for _, name := range slices.Sorted(maps.Keys(m.Commands)) {
-		f, err := codecOf(reflect.TypeOf(m.Commands[name]))
+		f, err := definedCodec(reflect.TypeOf(m.Commands[name]))
 		if err != nil {
 			return m.invalid("command %s: %w", name, err)
 		}
@@ -129,7 +139,7 @@ func (m *model[S, C, E]) addEvents() error {
 		}
 		m.events[name] = map[uint32]*valueCodec{}
 		for _, version := range slices.Sorted(maps.Keys(m.Events[name])) {
-			f, err := codecOf(reflect.TypeOf(m.Events[name][version]))
+			f, err := definedCodec(reflect.TypeOf(m.Events[name][version]))
 			if err != nil {
 				return m.invalid("event %s: %w", name, err)
 			}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -52,15 +53,35 @@ var (
 func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
 
 func hasMarshaler(t reflect.Type) bool {
-	return implements[json.Marshaler](t) || implements[encoding.TextMarshaler](t)
+	return implements[encoding.TextMarshaler](t) || implements[encoding.TextAppender](t) || marshalsJSON(t)
 }
+
+// marshalsJSON and unmarshalsJSON find the methods of encoding/json/v2 by name, because GOEXPERIMENT=nojsonv2 omits that package.
+func marshalsJSON(t reflect.Type) bool {
+	if implements[json.Marshaler](t) {
+		return true
+	}
+	_, found := t.MethodByName("MarshalJSONTo")
+	return found && !isNumberType(t)
+}
+
+func unmarshalsJSON(t reflect.Type) bool {
+	if implements[json.Unmarshaler](t) {
+		return true
+	}
+	_, found := t.MethodByName("UnmarshalJSONFrom")
+	return found && !isNumberType(t)
+}
+
+// isNumberType reports whether t is json.Number or a pointer to it. Despite its methods, it is declared as a plain number.
+func isNumberType(t reflect.Type) bool { return t == numberType || t == reflect.PointerTo(numberType) }
 
 func jsonTypeOf(t reflect.Type) *jsonType {
 	if j, ok := jsonTypes.Load(t); ok {
 		return j.(*jsonType)
 	}
 	p := reflect.PointerTo(t) // has no methods if t is a pointer or an interface
-	j := &jsonType{marshals: hasMarshaler(p), unmarshals: implements[json.Unmarshaler](p) || implements[encoding.TextUnmarshaler](p)}
+	j := &jsonType{marshals: hasMarshaler(p), unmarshals: unmarshalsJSON(p) || implements[encoding.TextUnmarshaler](p)}
 	if t.Kind() == reflect.Struct {
 		j.fields = flattenFields(nil, []reflect.Type{t})
 		resolveKeys(j.fields)
@@ -122,6 +143,15 @@ func keyInTag(name string) string {
 	return name
 }
 
+// isRenamed reports whether the field's key comes from a tag that Go 1.26 ignored. For example, Go 1.26 stored
+// Price int `json:"price_€"` as {"Price": 5}, which Go 1.27 silently reads as 0.
+func (f *jsonField) isRenamed() bool {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return f.tagged && strings.ContainsFunc(name, func(c rune) bool {
+		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c)
+	})
+}
+
 // isLock reports whether t is a mutex or a pointer to one.
 func isLock(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
@@ -175,6 +205,8 @@ type jsonTraits struct {
 	dynamic bool
 	// omitted names a field that JSON omits and no unmarshaler restores, if there is one.
 	omitted string
+	// renamed is a field whose key depends on the version of Go, if there is one.
+	renamed *jsonField
 }
 
 func traitsOf(t reflect.Type) (traits jsonTraits) {
@@ -213,6 +245,9 @@ func (traits *jsonTraits) add(t reflect.Type, restored bool, seen map[reflect.Ty
 		embedded := t.Field(f.Index[0])
 		unusual := len(f.Index) > 2 || embedded.Anonymous && embedded.Type.Kind() == reflect.Pointer || slices.Contains(f.options, "omitzero")
 		traits.inexact = traits.inexact || unusual || f.role != fieldStored
+		if f.role == fieldStored && f.isRenamed() {
+			traits.renamed = &f
+		}
 		if f.role == fieldStored {
 			traits.add(f.Type, restored || f.transient(), seen)
 		} else if f.role == fieldOmitted && !restored && traits.omitted == "" {

@@ -145,7 +145,7 @@ func (r *QueryResult) isPlainValue(t reflect.Type) bool {
 	if t.Kind() != reflect.Struct || implements[encoding.TextUnmarshaler](pointer) {
 		return true
 	}
-	unmarshals := r.Started && implements[json.Unmarshaler](pointer)
+	unmarshals := r.Started && unmarshalsJSON(pointer)
 	return unmarshals && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
 }
 

@@ -16,7 +16,7 @@ func assignStored(field reflect.Value, cell any) error {
 		t = t.Elem()
 	}
 	pointer := reflect.PointerTo(t)
-	if cell == nil || t == rawJSONType || t == reflect.TypeOf(cell) || !implements[json.Unmarshaler](pointer) {
+	if cell == nil || t == rawJSONType || t == reflect.TypeOf(cell) || !unmarshalsJSON(pointer) {
 		return assign(field, cell)
 	}
 	var firstErr error

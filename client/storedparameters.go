@@ -90,12 +90,12 @@ func hasOwnStoredForm(v reflect.Value) bool {
 	switch {
 	case t == timeType, t == rawJSONType, t == reflect.TypeFor[[]byte]():
 		return false
-	case implements[json.Marshaler](t):
+	case marshalsJSON(t):
 		return true
-	case implements[encoding.TextMarshaler](t) && !implements[json.Marshaler](p):
+	case implements[encoding.TextMarshaler](t) && !marshalsJSON(p):
 		return false
 	case hasMarshaler(p): // valueCodec.marshal takes the address of a value only if it is not read back otherwise
-		return v.CanAddr() || implements[json.Unmarshaler](p) || implements[encoding.TextUnmarshaler](p)
+		return v.CanAddr() || jsonTypeOf(t).unmarshals
 	}
 	return t.Kind() == reflect.Float32 || isBytes(v)
 }
