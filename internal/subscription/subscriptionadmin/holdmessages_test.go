@@ -3,6 +3,7 @@ package subscriptionadmin
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
@@ -27,6 +28,7 @@ func TestHoldMessages(t *testing.T) {
 		})
 		log.Add("orders", keyIn(1), "Paid", 2)
 		<-time.After(time.Minute)
+		synctest.Wait() // the search for erased events is due now, and would release the hold of the event that is removed below
 		reason := func(s *Server, mayRead bool) string {
 			lane := s.lane(t, 1)
 			if len(lane.GetHeld()) != 2 {
