@@ -99,7 +99,7 @@ func pick[T any](g generator, from ...T) T { return from[g.IntN(len(from))] }
 func (g generator) structType(depth int) reflect.Type {
 	fields := make([]reflect.StructField, g.IntN(6))
 	for i := range fields {
-		name := pick(g, "", "", "", "a", "b.c", "é", "F0", "-", "it's")
+		name := pick(g, "", "", "", "a", "b.c", "é", "F0", "-", "1'")
 		options := pick(g, "", "", ",omitempty", ",omitzero", ",string", ",omitempty,string")
 		tag := reflect.StructTag(fmt.Sprintf("json:%q", name+options))
 		fields[i] = reflect.StructField{Name: fmt.Sprint("F", i), Type: g.goType(depth), Tag: tag}
