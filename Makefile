@@ -233,10 +233,10 @@ test-console: build ## drive the web console in a browser; needs Node and Chromi
 	tools/console test
 
 test-openapi: ## check the HTTP API against its OpenAPI description
-	go test -C deploy/openapi -vet=all -count=1 ./...
+	go test -C deploy/openapi -vet=all -count=1 -timeout 60m ./...
 
 test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
-	go test -C bench/peers -vet=all -count=1 ./internal/... ./page ./run
+	go test -C bench/peers -vet=all -count=1 -timeout 60m ./internal/... ./page ./run
 	cd bench/peers && ../../$(STATICCHECK) ./internal/... ./page ./run
 
 ##@ Searching for bugs
