@@ -236,7 +236,8 @@ func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err
 	}
 	read, err := f.read(p.ContentType, p.Data)
 	if err != nil {
-		return "", v, Reject(string(CodeInvalid), "cannot decode data of command %s: %v", c.Name, err).With("field", invalidField(f.typ, err))
+		field := invalidField(f.typ, p.Data, err)
+		return "", v, Reject(string(CodeInvalid), "cannot decode data of command %s: %v", c.Name, err).With("field", field)
 	}
 	return c.Name, read.(C), nil
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"reflect"
@@ -8,34 +9,80 @@ import (
 	"strings"
 )
 
-// invalidField returns the path of the field that could not be decoded in a command of type t, for the detail "field".
+// maxInvalidFieldDepth limits the search for an invalid field, which decodes the data once more for each level.
+const maxInvalidFieldDepth = 32
+
+// invalidField returns the detail "field" for a command of type t whose data could not be decoded.
 //
-// The path consists of the declared names of struct fields. It is data.items.qty for {"Items": [{}, {"qty": "x"}]}, although
-// encoding/json reports Items.1.qty since Go 1.27.
-func invalidField(t reflect.Type, err error) string {
-	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	if !ok || wrong.Field == "" {
-		return "data"
-	}
+// The path consists of the declared names of struct fields, so it is data.items.qty for {"Items": [{}, {"qty": "x"}]}.
+// It cannot be taken from err. Since Go 1.27, that would be Items.1.qty, or only qty if an item has an UnmarshalJSON method.
+func invalidField(t reflect.Type, data []byte, err error) string {
 	names := []string{"data"}
-	inMapKey := false // a key such as "1.5" has several parts
-	for part := range strings.SplitSeq(wrong.Field, ".") {
-		for t.Kind() == reflect.Pointer {
+	for depth := 0; isTypeError(err) && depth < maxInvalidFieldDepth; depth++ {
+		if t.Kind() == reflect.Pointer {
 			t = t.Elem()
+			continue
 		}
-		members := jsonTypeOf(t).members
-		i := slices.IndexFunc(members, func(f jsonField) bool { return strings.EqualFold(f.key, part) })
-		switch kind := t.Kind(); {
-		case kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
-			t, inMapKey = t.Elem(), kind == reflect.Map
-		case i >= 0:
-			names = append(names, declaredPath(t, members[i])...)
-			t, inMapKey = members[i].Type, false
-		case !inMapKey:
-			names = append(names, part)
+		var key string
+		if key, data = firstInvalidPart(t, data); data == nil {
+			break
 		}
+		if t.Kind() != reflect.Struct {
+			t = t.Elem()
+			continue
+		}
+		field, found := memberFor(t, key)
+		if !found {
+			break
+		}
+		names = append(names, declaredPath(t, field)...)
+		t = field.Type
 	}
 	return strings.Join(names, ".")
+}
+
+func isTypeError(err error) bool {
+	_, is := errors.AsType[*json.UnmarshalTypeError](err)
+	return is
+}
+
+// firstInvalidPart returns the first member or element of data that t cannot decode by itself. value is nil if there is none.
+func firstInvalidPart(t reflect.Type, data []byte) (key string, value json.RawMessage) {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	start, _ := decoder.Token()
+	isObject := start == json.Delim('{') && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map)
+	isArray := start == json.Delim('[') && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array)
+	for (isObject || isArray) && decoder.More() {
+		if isObject {
+			name, _ := decoder.Token()
+			key, _ = name.(string)
+		}
+		if decoder.Decode(&value) != nil {
+			break
+		}
+		var container any = []json.RawMessage{value}
+		if isObject {
+			container = map[string]json.RawMessage{key: value}
+		}
+		alone, _ := json.Marshal(container) // Decode has validated the value
+		if isTypeError(withoutPanic(func() error { return json.Unmarshal(alone, reflect.New(t).Interface()) })) {
+			return key, value
+		}
+	}
+	return "", nil
+}
+
+// memberFor returns the field of a struct into which a key is decoded.
+func memberFor(t reflect.Type, key string) (f jsonField, found bool) {
+	members := jsonTypeOf(t).members
+	i := slices.IndexFunc(members, func(f jsonField) bool { return f.key == key })
+	if i < 0 {
+		i = slices.IndexFunc(members, func(f jsonField) bool { return strings.EqualFold(f.key, key) })
+	}
+	if i < 0 {
+		return f, false
+	}
+	return members[i], true
 }
 
 // declaredPath returns the names of the structs through which t embeds a field, followed by the field's key.

@@ -1,6 +1,24 @@
 package client
 
-import "testing"
+import (
+	"encoding/json"
+	"testing"
+)
+
+type (
+	// namedStatus and aliasedPrice have the usual forms of UnmarshalJSON.
+	namedStatus  int
+	aliasedPrice struct {
+		Amount int `json:"amount"`
+	}
+)
+
+func (*namedStatus) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, new(string)) }
+
+func (p *aliasedPrice) UnmarshalJSON(data []byte) error {
+	type plain aliasedPrice
+	return json.Unmarshal(data, (*plain)(p))
+}
 
 // The expected paths are those of a program that was built with Go 1.26.
 func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
@@ -17,6 +35,12 @@ func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
 		Grid   [][2]int         `json:"grid"`
 		Dotted int              `json:"a.b"`
 		Note   string
+		Hosts  map[string][]line `json:"hosts"`
+		Speed  int               `json:"km/h,string"`
+		Lower  int               `json:"e"`
+		Upper  int               `json:"E"`
+		Status namedStatus       `json:"status"`
+		Price  aliasedPrice      `json:"price"`
 	}
 	kind := &Entity[int, any, any]{
 		Kind:     "order",
@@ -26,16 +50,23 @@ func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
 		Fold:     func(s int, _ any) int { return s },
 	}
 	for data, want := range map[string]string{
-		`{"items":[{},{"qty":"x"}]}`:    "data.items.qty",
-		`{"sizes":{"xl":{"qty":"x"}}}`:  "data.sizes.qty",
-		`{"sizes":{"1.5":{"qty":"x"}}}`: "data.sizes.qty",
-		`{"sizes":{"qty":1}}`:           "data.sizes",
-		`{"grid":[[1,"x"]]}`:            "data.grid",
-		`{"note":1}`:                    "data.Note",
-		`{"ITEMS":1}`:                   "data.items",
-		`{"by":1}`:                      "data.Audit.by",
-		`{"a.b":"x"}`:                   "data.a.b",
-		`[]`:                            "data",
+		`{"items":[{},{"qty":"x"}]}`:        "data.items.qty",
+		`{"sizes":{"xl":{"qty":"x"}}}`:      "data.sizes.qty",
+		`{"sizes":{"1.5":{"qty":"x"}}}`:     "data.sizes.qty",
+		`{"sizes":{"qty":1}}`:               "data.sizes",
+		`{"grid":[[1,"x"]]}`:                "data.grid",
+		`{"note":1}`:                        "data.Note",
+		`{"ITEMS":1}`:                       "data.items",
+		`{"by":1}`:                          "data.Audit.by",
+		`{"a.b":"x"}`:                       "data.a.b",
+		`{"hosts":{"a.com":[{"qty":"x"}]}}`: "data.hosts.qty",
+		`{"km/h":"5","E":"x"}`:              "data.E",
+		`{"status":1}`:                      "data.status",
+		`{"price":{"amount":"x"}}`:          "data.price.amount",
+		`{"items":{"qty":"x"}}`:             "data.items",
+		`{"items":[["x"]]}`:                 "data.items",
+		`{"items":`:                         "data",
+		`[]`:                                "data",
 	} {
 		_, err := kind.ReadCommand("Place", Payload{Data: []byte(data)})
 		if r := RejectionOf(err); r == nil || r.Details["field"] != want {
