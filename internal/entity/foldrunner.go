@@ -343,12 +343,13 @@ func (fr *foldRunner) sortedActive() []*fold {
 func (fr *foldRunner) expire() {
 	fr.decided.evict(fr.now)
 	for _, f := range fr.sortedActive() {
-		if f.unfit != nil && f.call.hasWaitedForHandler(fr.now) {
+		switch waited := f.call.hasWaitedForHandler(fr.now); {
+		case waited && f.unfit != nil:
 			fr.end(f, nil, f.unfit)
-		} else if !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline) {
-			fr.end(f, nil, errs.New(errs.Unavailable, "deadline exceeded while computing the state of %s/%s; retry", f.call.Kind, f.call.Key))
-		} else if f.awaitsHandler && fr.now.Sub(f.call.Received) >= handlerWaitTimeout {
+		case waited && f.awaitsHandler:
 			fr.end(f, nil, errNoHandler(f.kind, f.call.Key))
+		case !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline):
+			fr.end(f, nil, errs.New(errs.Unavailable, "deadline exceeded while computing the state of %s/%s; retry", f.call.Kind, f.call.Key))
 		}
 	}
 }

@@ -96,6 +96,17 @@ func TestUnsupportedWaitingCommand(t *testing.T) {
 	s.failed(c, errs.Invalid, "field", "command")
 }
 
+// The last attempt of a client's retries has less time left than the wait for a handler, and must still name the cause.
+func TestDeadlineNamesMissingHandler(t *testing.T) {
+	s := newHarness(t, kindWithCommands("C"))
+	s.core.Detach(s.att, "left")
+	read := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now, Deadline: s.now.Add(time.Second)}
+	s.core.Fold(read, 1)
+	s.settle()
+	s.wait(2 * time.Second)
+	s.failed(read, errs.Unavailable, "reason", "no_handler")
+}
+
 // An entity with a new event version is served only by the build that reads it. Without that build, callers wait and
 // then get an explanation.
 func TestRoutingByEventVersion(t *testing.T) {
