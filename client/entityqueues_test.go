@@ -6,8 +6,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // heldCommand is a command that keeps its capacity until it is canceled.
@@ -30,7 +28,7 @@ func (h *heldCommand) hold(ctx context.Context, l *lane) {
 }
 
 func TestEntitiesAreAdmittedIndependentlyAndInOrder(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		l := newLane(&Client{ctx: t.Context()}, &executeRPC)
 		data := make([]byte, 500_000)

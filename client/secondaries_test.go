@@ -14,7 +14,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/handling"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // memoryLink is the server's side of an attachment.
@@ -106,7 +105,7 @@ func serveInvited(t *testing.T, s Service) *invitedService {
 }
 
 func TestSecondaryLifecycle(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log lockedText
 		var attached atomic.Int32
 		v := serveInvited(t, Service{
@@ -140,7 +139,7 @@ func TestSecondaryLifecycle(t *testing.T) {
 }
 
 func TestAttachmentsShareOnlyTheCacheBudget(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const capacity = 8
 		v := serveInvited(t, Service{Kinds: []Kind{counterKind(nil)}, CacheBytes: capacity * copyOverhead})
 		v.primary.add("a", 0, 10)
@@ -174,7 +173,7 @@ func TestAttachmentsShareConcurrency(t *testing.T) {
 		"a task that hangs": {concurrency: 1, duration: 2 * defaultTaskTimeout, overlaps: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var running atomic.Int32
 				var overlapped atomic.Bool
 				kind := counterKind(nil)

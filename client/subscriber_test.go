@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Handlers share goroutines, but one that blocks, panics or exits must not delay or lose the others.
@@ -23,7 +21,7 @@ func TestHandlersAreIndependent(t *testing.T) {
 		exits
 	)
 	for seed := range uint64(50) {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			behaviors, release := make([]int, 1+random.IntN(40)), make(chan struct{})
 			var started atomic.Int64

@@ -20,7 +20,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // guard admits only calls with the current token, and ends open streams when the token changes.
@@ -194,7 +193,7 @@ func TestTokenSourceError(t *testing.T) {
 
 // The token is refreshed periodically, before the server rejects it.
 func TestTokenIsRefreshedPeriodically(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		p := newTokenCache(Options{Timeout: time.Second, Logger: slog.New(slog.DiscardHandler), TokenSource: func(context.Context) (string, error) {
 			if asked++; asked == 2 {

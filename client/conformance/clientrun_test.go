@@ -3,12 +3,12 @@ package conformance
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 type plainStream struct{ grpc.ServerStream }
@@ -27,7 +27,7 @@ func TestOnlyADelayedClientMaySkipAServer(t *testing.T) {
 		{3 * time.Second, []string{"c", "a", "b"}, true},
 		{3 * time.Second, []string{"c", "c"}, false},
 	} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			r := &clientRun{ctx: ctx, cluster: &scriptedCluster{requests: make(chan *request, 1)}, open: []*Call{{}}}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/admin"
@@ -16,7 +17,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema/registry"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // noPeers is the Nodes of a single node.
@@ -52,7 +52,7 @@ func TestSlowDatabaseIsUnavailable(t *testing.T) {
 }
 
 func TestCheckThatIgnoresItsTimeout(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		s := New(Options{Logger: slog.New(slog.DiscardHandler), TrySource: func(context.Context, *resource.Resource, event.SchemaView, time.Duration) ([]string, error) {

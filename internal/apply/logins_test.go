@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // onePeer is the Nodes of a cluster with one other node.
@@ -41,7 +41,7 @@ func (s *rejectedSink) Reach(ctx context.Context) error {
 func TestLargeApplySendsAWrongPasswordOnce(t *testing.T) {
 	d := declaration(t, "{kind: subscription, name: s, topic: orders, to: {postgres: {url: 'postgres://db/shop', table: t}}}")
 	planned := &change{Declaration: d, Effect: creation(d)}
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		sink := &rejectedSink{account: login.NewRegistry().Account(login.Credential{}, error.Error)}
 		open := func(*resource.Subscription) (subscription.OpenedSink, error) {
 			return subscription.OpenedSink{Sink: sink}, nil

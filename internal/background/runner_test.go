@@ -15,7 +15,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const threshold = health.StallThreshold
@@ -71,7 +70,7 @@ func (f *fixture) wantCount(what string, count *atomic.Int64, low, high int64) {
 }
 
 func TestLongStepAndIdleWorkerAreHealthy(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var steps atomic.Int64
 		f := start(t, func(ctx context.Context) {
 			job := NewJob(ctx, "scanning")
@@ -93,7 +92,7 @@ func TestLongStepAndIdleWorkerAreHealthy(t *testing.T) {
 }
 
 func TestProgressDoesNotHideRepeatedFailure(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var repaired atomic.Bool
 		var steps atomic.Int64
 		f := start(t, func(ctx context.Context) {
@@ -120,7 +119,7 @@ func TestProgressDoesNotHideRepeatedFailure(t *testing.T) {
 }
 
 func TestPanicInGoroutineRestartsWorker(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var repaired, running atomic.Bool
 		f := start(t, func(ctx context.Context) {
 			if running.Swap(true) {
@@ -150,7 +149,7 @@ func TestPanicInGoroutineRestartsWorker(t *testing.T) {
 }
 
 func TestPanicThatStepRecoversIsFailure(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := start(t, func(ctx context.Context) {
 			NewJob(ctx, "scanning").Retry(ctx, func() error { return errs.Guard(func() error { panic("bug") }) })
 		})
@@ -161,7 +160,7 @@ func TestPanicThatStepRecoversIsFailure(t *testing.T) {
 }
 
 func TestPanicResetsOnlyItsJob(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var resets atomic.Int64
 		f := start(t, func(ctx context.Context) {
 			job := NewJob(ctx, "scanning")
@@ -180,7 +179,7 @@ func TestPanicResetsOnlyItsJob(t *testing.T) {
 }
 
 func TestWorkerThatDoesNotStopIsReported(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := start(t, func(context.Context) { _ = retry.Sleep(t.Context(), 4*threshold) })
 		f.wantAfter(2*threshold, "")
 		f.stop()

@@ -157,7 +157,7 @@ func (c *fakeCluster) catalog() *repository.Catalog {
 
 // testOriginal runs a test in virtual time, once both shards of a cluster are backed up to entry 5.
 func testOriginal(t *testing.T, secrets string, test func(*testing.T, *fakeCluster)) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster(t, memstore.New(time.Now), 5, 5)
 		c.backup = backupResource(secrets)
 		c.start(1, 2)

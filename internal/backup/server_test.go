@@ -20,7 +20,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // fakeNode is a single node with one backup, whose log has one empty entry and whose meta state never changes.
@@ -75,7 +74,7 @@ func (s countedStore) Close() error {
 
 // testServer runs a test in virtual time, once the backup has a restore point called first.
 func testServer(t *testing.T, test func(*testing.T, *fakeNode)) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := &fakeNode{t: t, store: memstore.New(time.Now), backup: resource.Resource{
 			Kind: resource.KindBackup, Name: "offsite", Versions: []resource.Version{{Change: 1, Spec: json.RawMessage(`{"to":{"s3":{"bucket":"acme"}}}`)}},
 		}}

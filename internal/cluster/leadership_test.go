@@ -3,13 +3,12 @@ package cluster
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestSuccessorWaitRestartsAfterAFailedTransfer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newSuccessorWait(t.Context())
 		w.keepWaiting(1)
 		w.keepWaiting(2)
@@ -25,7 +24,7 @@ func TestSuccessorWaitRestartsAfterAFailedTransfer(t *testing.T) {
 }
 
 func TestSuccessorWaitLeavesTimeForShutdown(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		w := newSuccessorWait(ctx)

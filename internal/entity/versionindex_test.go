@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -19,7 +20,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // scannedTopic is a topic that is read at 100 events per second, with the dispatcher that scans it.
@@ -36,7 +36,7 @@ type scannedTopic struct {
 }
 
 func withScannedTopic(t *testing.T, test func(*testing.T, *scannedTopic)) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &scannedTopic{t: t, created: time.Now()}
 		s.cache = &localcache.Cache{FS: vfs.OS(), Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
 		s.restart()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -13,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // remoteNodes is a fake cluster in which another node runs all entities.
@@ -63,7 +63,7 @@ func (o *remoteNodes) send(names ...string) (codes []errs.Code) {
 
 // Commands that a node redirects, or that were not delivered, are resent in order to the entity's current owner.
 func TestRedirectedCommandsStayInOrder(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		o := &remoteNodes{owner: 1}
 		var got []string
 		o.response = func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
@@ -88,7 +88,7 @@ func TestRedirectedCommandsStayInOrder(t *testing.T) {
 
 // Commands that may have been executed, or that a handler rejected, are not resent.
 func TestRemoteOutcomesAreNotRetried(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		times := 0
 		o := &remoteNodes{owner: 1, response: func(_ uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
 			times++

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/protobuf/proto"
 
@@ -10,7 +11,6 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // kindsByNode is a fake cluster whose nodes report fixed handlers. Other nodes never respond.
@@ -38,7 +38,7 @@ func (h kindHider) IsAllowed(_ Caller, action Action, kind []byte) bool {
 }
 
 func TestListKindsMergesNodesAndHidesKinds(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		served := func(kind, process string, commands ...string) *gestav1.ServedKind {
 			return &gestav1.ServedKind{Name: kind, Handlers: []*gestav1.AttachedHandler{{Process: process, Commands: commands}}}
 		}

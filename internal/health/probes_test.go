@@ -5,10 +5,10 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestProbes runs a probe for three minutes, and checks how often it ran and for how many seconds it was a problem.
@@ -23,7 +23,7 @@ func TestProbes(t *testing.T) {
 		"hangs":       {hangs: true, runs: 1, seconds: 139},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				var runs atomic.Int32
 				probe := Probe{Code: ResourceUnusable, Subject: "source/x", Run: func(context.Context) error {
 					if runs.Add(1) <= c.failures {

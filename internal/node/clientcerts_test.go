@@ -9,12 +9,12 @@ import (
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/tlsmux"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // A client with a certificate signed by the CA is identified by it, and a client without one can still connect. Both
@@ -87,7 +87,7 @@ func TestConnectionIsClosedAfterClientCertificateExpires(t *testing.T) {
 	c := DefaultConfig()
 	c.TLSCert, c.TLSKey = certificate(t)
 	c.TLSClientCA = c.TLSCert
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, err := openCertificates(&c, clock.System(), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)

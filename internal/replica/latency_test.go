@@ -2,17 +2,17 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestHungMarkIsDetected hangs the disk while the pump is idle. Later writes queue behind the mark without starting, so
 // only the mark can reveal the stall.
 func TestHungMarkIsDetected(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		faults := faultfs.New(crashfs.New(1))
 		d := openDisk(t, faults)
 		defer d.Close()

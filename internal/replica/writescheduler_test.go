@@ -2,14 +2,13 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // All groups of a node tick at the same times, regardless of when they start.
 func TestTicksAreAligned(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		scheduler, period := NewWriteScheduler(), 50*time.Millisecond
 		if d := (*WriteScheduler)(nil).UntilNextTick(period); d != period {
 			t.Errorf("a group alone ticks after %v", d)
@@ -32,7 +31,7 @@ func TestTicksAreAligned(t *testing.T) {
 // Concurrent writes are limited to the number of turns, unless a group has waited too long. Shared reports concurrent
 // writes for a while.
 func TestWriteSchedulerLimitsConcurrency(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		scheduler := NewWriteScheduler()
 		n := cap(scheduler.slots)
 		scheduler.release(scheduler.acquire())

@@ -5,12 +5,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // If an earlier attempt may still be written, a rejection is reported as an unknown outcome unless it is permanent.
@@ -130,7 +130,7 @@ func (h localCluster) HasFixedLeader(uint32) bool { return h.single && h.log.led
 // New appends do not overtake those that are being resent, also on a single node whose shard has just been rescued.
 func TestResentAppendsStayInOrder(t *testing.T) {
 	for _, single := range []bool{false, true} {
-		testkit.Bubble(t, func(t *testing.T) { testResentAppendsStayInOrder(t, single) })
+		synctest.Test(t, func(t *testing.T) { testResentAppendsStayInOrder(t, single) })
 	}
 }
 
@@ -160,7 +160,7 @@ func testResentAppendsStayInOrder(t *testing.T, single bool) {
 // The queue is bounded without a leader too. A call beyond the limit fails immediately with busy, and expired calls
 // free their space. Virtual time is needed because in real time, two calls may expire in either order.
 func TestQueueIsBoundedWithoutLeader(t *testing.T) {
-	testkit.Bubble(t, testQueueIsBoundedWithoutLeader)
+	synctest.Test(t, testQueueIsBoundedWithoutLeader)
 }
 
 func testQueueIsBoundedWithoutLeader(t *testing.T) {

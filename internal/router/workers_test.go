@@ -12,7 +12,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // leaderLog accepts appends that are bound to its current term.
@@ -79,7 +78,7 @@ func writes(t *testing.T, l LeaderHandle) error {
 }
 
 func TestWorkerRunsOncePerTerm(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, log, early, late := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}, &workerRecorder{t: t}
 		r.RegisterWorker("test", health.WorkerStalled, early.work)
 		early.expect(0)
@@ -110,7 +109,7 @@ func TestWorkerRunsOncePerTerm(t *testing.T) {
 
 // A leadership transfer waits until the worker has written its checkpoint.
 func TestTransferWaitsForWorkers(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, log := newWorkerRouter(), &leaderLog{}
 		if becomeLeader(r, log, 2); !r.Yield(1) || !r.Yield(2) {
 			t.Error("a transfer waits although there are no workers")
@@ -143,7 +142,7 @@ func TestTransferWaitsForWorkers(t *testing.T) {
 
 // A stuck worker delays a transfer only briefly, and cannot write afterward.
 func TestTransferWaitTimesOut(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, log, release := newWorkerRouter(), &leaderLog{}, make(chan struct{})
 		var handle LeaderHandle
 		r.RegisterWorker("test", health.WorkerStalled, func(_ context.Context, l LeaderHandle) {
@@ -170,7 +169,7 @@ func TestTransferWaitTimesOut(t *testing.T) {
 
 // After a failed transfer, the shard's workers restart.
 func TestWorkersResumeAfterFailedTransfer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, log, s := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}
 		r.RegisterWorker("test", health.WorkerStalled, s.work)
 		becomeLeader(r, log, 3)
@@ -194,7 +193,7 @@ func TestWorkersResumeAfterFailedTransfer(t *testing.T) {
 
 // A stuck worker cannot write once its successors start, even if the transfer was never retried.
 func TestStuckWorkerIsFenced(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, log, release := newWorkerRouter(), &leaderLog{}, make(chan struct{})
 		var stuck LeaderHandle
 		r.RegisterWorker("test", health.WorkerStalled, func(_ context.Context, l LeaderHandle) {
@@ -216,7 +215,7 @@ func TestStuckWorkerIsFenced(t *testing.T) {
 }
 
 func TestWorkerRestartsWithNewHandleAfterPanic(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, log, restarted, other := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}, &workerRecorder{t: t}
 		var crashed LeaderHandle
 		r.RegisterWorker("test", health.WorkerStalled, func(ctx context.Context, l LeaderHandle) {

@@ -2,18 +2,18 @@ package shard
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestTicks checks that a leader and a follower, idle or busy, count one tick per elapsed interval whenever the timer
 // fires.
 func TestTicks(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		k := newTicker(replica.NewWriteScheduler())
 		defer k.timer.Stop()
 		ring := func(after time.Duration, want int) {

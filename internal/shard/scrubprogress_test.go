@@ -11,7 +11,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // scrubbedFS adds modification times to a simulated disk, and records the files that are opened.
@@ -52,7 +51,7 @@ func TestScrubResumesAfterARestart(t *testing.T) {
 			sealed++
 		}
 	}
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		// expect runs a new scrubber until it is idle, or reads more than limit files.
 		expect := func(limit, want int) (corruption error) {
 			t.Helper()

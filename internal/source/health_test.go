@@ -3,12 +3,12 @@ package source
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestMonitor passes a sample to a monitor every second for two minutes, and checks the cause of the stall, if any.
@@ -43,7 +43,7 @@ func TestMonitor(t *testing.T) {
 		}, "reading from the upstream: connection reset"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m, openedAt := monitor{progress: health.NewRegistry(clock.System(), time.Minute).NewProgress()}, time.Now()
 				for second := range uint64(120) {
 					s := sample{SourceStatus: &gestav1.SourceStatus{State: Running}, core: coreStatus{open: true, openedAt: openedAt}}

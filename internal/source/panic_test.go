@@ -14,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // panicInjector is a Connector, its Feed and their Log. It panics at one entry point until it is fixed.
@@ -112,7 +111,7 @@ func TestPanicStopsSourceUntilResumed(t *testing.T) {
 		"factory", "factory error", "open", "open error", "next", "next error", "goroutine", "confirm", "status", "drain",
 		"schema error",
 	} {
-		t.Run(at, func(t *testing.T) { testkit.Bubble(t, func(t *testing.T) { testPanicAt(t, at) }) })
+		t.Run(at, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testPanicAt(t, at) }) })
 	}
 }
 
@@ -143,7 +142,7 @@ func testPanicAt(t *testing.T, at string) {
 
 func TestPanicWhileSourceIsRemoved(t *testing.T) {
 	for _, at := range []string{"factory", "remove"} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := &panicInjector{at: at}
 			if _, err := b.lead(t.Context(), true).Remove(t.Context(), "copy"); errs.AsPanic(err) == nil || b.stacks.Load() != 1 {
 				t.Errorf("%s: %v; %d stacks logged", at, err, b.stacks.Load())
@@ -153,7 +152,7 @@ func TestPanicWhileSourceIsRemoved(t *testing.T) {
 }
 
 func TestPanicWhileSourceCloses(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &panicInjector{at: "close"}
 		ctx, cancel := context.WithCancel(t.Context())
 		m := b.lead(ctx, false)

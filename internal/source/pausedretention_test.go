@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // nearLimitConnector cannot open a feed, and its upstream system retains almost too much.
@@ -36,7 +36,7 @@ func TestRetentionWarningWithoutFeed(t *testing.T) {
 		"restored": {resource.Resource{Paused: true, AutoPaused: true}, []health.Code{health.SourcePaused}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				spec := `{"topic":"orders","postgres":{"url":"postgres://db/shop","outbox":"outbox","wal_limit":"1GiB"}}`
 				all := []resource.Resource{{
 					Kind: resource.KindSource, Name: "shop", ID: "shop_1", Shard: 1,

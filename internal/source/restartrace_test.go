@@ -6,13 +6,13 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // singleSourceStore is a Store that holds the source "copy".
@@ -106,7 +106,7 @@ func TestCallsWhileSourceRestarts(t *testing.T) {
 		for name, call := range calls {
 			t.Run(cause+"/"+name, func(t *testing.T) {
 				for delay := time.Duration(0); delay <= 300*time.Millisecond; delay += 25 * time.Millisecond {
-					testkit.Bubble(t, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
 						s, store := slowNode(t)
 						change(store)
 						<-time.After(delay)

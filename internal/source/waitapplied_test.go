@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // state is the set of resources at one version.
@@ -23,7 +22,7 @@ type state struct {
 // A source that runs with its previous definition can still ingest events, so waiting for a new definition must wait
 // for the old worker to stop.
 func TestWaitAppliedWaitsForOldWorker(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var now atomic.Pointer[state]
 		now.Store(&state{1, make(chan struct{})})
 		older := make(chan struct{})

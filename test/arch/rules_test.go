@@ -92,16 +92,6 @@ func hasReason(c *ast.CallExpr) bool {
 	return !isText || text.Kind == token.STRING && len(text.Value) > len(`"why"`)
 }
 
-func TestBubblesUseTestkit(t *testing.T) {
-	forEachSource(t, func(s source) {
-		calls(s, func(c *ast.CallExpr, f *ast.SelectorExpr) {
-			if pkg, ok := f.X.(*ast.Ident); ok && pkg.Name == "synctest" && f.Sel.Name == "Test" && s.pkg() != "test/testkit" {
-				t.Errorf("%s: synctest.Test can crash the race detector: use testkit.Bubble", s.at(c.Pos()))
-			}
-		})
-	})
-}
-
 // calls invokes do for each call of a method or of another package's function.
 func calls(s source, do func(*ast.CallExpr, *ast.SelectorExpr)) {
 	ast.Inspect(s.ast, func(n ast.Node) bool {

@@ -5,9 +5,8 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // stoppedClockTimeout is the real time for which a scenario's virtual clock may stop. It does not limit the whole
@@ -48,7 +47,7 @@ func reportStoppedClock() {
 }
 
 func TestWatchdog(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const running = 3 * stoppedClockTimeout
 		fed, stopFeeding := context.WithTimeout(t.Context(), running)
 		defer stopFeeding()

@@ -4,11 +4,12 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestWriterNoticesCloseAfterPendingData(t *testing.T) {
-	Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		client, server := newConnPair(nil, nil, time.Millisecond)
 		if _, err := server.Write([]byte("last")); err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -15,7 +16,7 @@ var networks sync.Map
 // while every goroutine is blocked, so short timeouts between a client and a server are exact on a busy machine too.
 func VirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Helper()
-	Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		networks.Store(t, &memoryNetwork{listeners: map[string]*memoryListener{}})
 		t.Cleanup(func() {
 			<-time.After(time.Hour) // the clock stops with the test, so let pending timers fire first

@@ -20,7 +20,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // memoryLog is a shard's log in memory.
@@ -222,7 +221,7 @@ type fixture struct {
 
 // run runs a test with a new fixture.
 func run(t *testing.T, test func(*fixture)) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{T: t, limits: defaultLimits, control: Control{Enabled: true}, changed: make(chan struct{})}
 		f.log = &memoryLog{heads: map[[2]string]uint64{}, grown: make(chan struct{}), now: f.Now}
 		test(f)

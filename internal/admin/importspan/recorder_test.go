@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -15,7 +16,7 @@ import (
 
 // TestSpanCoversEveryWrite writes events in descending order, with stalls before and during some writes.
 func TestSpanCoversEveryWrite(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const validFor = 15 * time.Second
 		var last *gestav1.RecordImportRequest
 		var until time.Time

@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // cluster has two nodes and their Store. The first node runs the cleanup.
@@ -32,7 +32,7 @@ type cluster struct {
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, views: map[string]resource.Resource{}, changed: make(chan struct{})}
 		var muxes [2]peer.Mux
 		for i := range c.nodes {

@@ -21,7 +21,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // memoryStore is an in-memory Store shared by several nodes.
@@ -199,7 +198,7 @@ func TestUnknownTokenTriggersRefresh(t *testing.T) {
 }
 
 func TestLookupsAreShared(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var l coalescer
 		runs, end := 0, make(chan struct{})
 		refresh := func(context.Context) error { runs++; <-end; return nil }

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"unicode/utf8"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestGuard(t *testing.T) {
@@ -35,7 +33,7 @@ func TestGuard(t *testing.T) {
 }
 
 func TestSupervisorStopsUntilResumed(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		s := NewSupervisor(slog.New(slog.NewTextHandler(&log, nil)))
 		attempts := make(chan context.Context, 10)

@@ -3,13 +3,12 @@ package longlock
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestHoldersTakeTurnsInVirtualTime(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		var m Mutex
 		var holders sync.WaitGroup

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestBackoffDoublesUpToMaxAndResets(t *testing.T) {
@@ -21,7 +20,7 @@ func TestBackoffDoublesUpToMaxAndResets(t *testing.T) {
 }
 
 func TestSleepEndsWithTimerOrContext(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		start := time.Now()

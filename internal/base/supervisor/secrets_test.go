@@ -3,13 +3,12 @@ package supervisor
 import (
 	"io/fs"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestSecretVersions(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		values := map[string]string{"a": "1"}
 		s := NewSecrets(func(name string) (string, error) {
 			if values[name] == "" {

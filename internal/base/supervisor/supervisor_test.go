@@ -13,7 +13,6 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // job is a task whose definition is a number. Its worker is that number, and 0 means paused.
@@ -102,7 +101,7 @@ func (f *fixture) worker(ctx context.Context) (n int, err error) {
 }
 
 func TestDoWaitsForStartAndReplacement(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{}
 		f.set(map[string]int{"a": 1})
 		stop := f.run(t)
@@ -124,7 +123,7 @@ func TestDoWaitsForStartAndReplacement(t *testing.T) {
 }
 
 func TestDoRepeatsInterruptedCall(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f, calls := &fixture{}, 0
 		f.set(map[string]int{"a": 1})
 		f.run(t)
@@ -143,7 +142,7 @@ func TestDoRepeatsInterruptedCall(t *testing.T) {
 }
 
 func TestSync(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{}
 		f.set(map[string]int{"a": 1})
 		time.AfterFunc(placementTimeout/2, func() { f.run(t) })
@@ -164,7 +163,7 @@ func TestSync(t *testing.T) {
 }
 
 func TestFailureIsRetriedWithBackoff(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		refused := errors.New("refused")
 		f := &fixture{beforeStart: func() error { return refused }}
 		f.set(map[string]int{"a": 1})
@@ -177,7 +176,7 @@ func TestFailureIsRetriedWithBackoff(t *testing.T) {
 }
 
 func TestPanicStopsTaskUntilResumed(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{}
 		f.beforeStart = func() error {
 			if f.starts.Load() == 1 {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -57,7 +58,7 @@ func (g *testGroup) leader() *Meta {
 // snapshot and follow again, also after a restart.
 func TestLaggingFollowerInstallsSnapshot(t *testing.T) {
 	t.Parallel()
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := &testGroup{metas: map[uint64]*Meta{}}
 		disks := map[uint64]*crashfs.FS{}
 		var notified atomic.Bool

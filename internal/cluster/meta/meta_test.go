@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -323,7 +324,7 @@ func TestSnapshotCorruption(t *testing.T) {
 // TestFailedSyncStops fails a sync. That change has an unknown outcome, later ones fail immediately, and the group
 // reports that it has stopped. In virtual time, the log cannot become idle and sync a mark before that change.
 func TestFailedSyncStops(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		disk := crashfs.New(1)
 		faults := faultfs.New(disk)
 		m := open(t, options(faults))

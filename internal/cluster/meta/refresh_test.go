@@ -3,19 +3,19 @@ package meta
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Refresh must fail on a node that learns the commit index but does not reach it in time. Otherwise the node would
 // report missing data as nonexistent.
 func TestRefreshFailsOnLaggingNode(t *testing.T) {
 	t.Parallel()
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := &testGroup{metas: map[uint64]*Meta{}}
 		m := g.start(t, 1, crashfs.New(1), nil) // without peers, it gets only the response below
 		defer m.Close()

@@ -89,7 +89,7 @@ func (h *logBuffer) reset() {
 // from the others.
 func TestCorruptionWithPeers(t *testing.T) {
 	t.Parallel()
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := &testGroup{metas: map[uint64]*Meta{}}
 		disks := map[uint64]*crashfs.FS{}
 		for id := uint64(1); id <= 3; id++ {
@@ -199,7 +199,7 @@ func TestSnapshotNotNeeded(t *testing.T) {
 
 // TestCorruptionWithoutPeers corrupts a sole member. It must fail to open and report the location and the remedy.
 func TestCorruptionWithoutPeers(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		created := crashfs.New(1)
 		m := open(t, smallOptions(created))
 		for i := 0; i < 20 || len(segments(t, created)) < 2; i++ {

@@ -3,14 +3,14 @@ package meta
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestOnlyRevocationHasAGracePeriod(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			cause         error
 			timeout, want time.Duration

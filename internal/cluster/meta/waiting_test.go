@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
@@ -13,7 +14,7 @@ import (
 // A change that timed out waiting for a leader is not applied once there is one. The waiting list is bounded.
 func TestTimedOutChangeIsNotAppliedLater(t *testing.T) {
 	t.Parallel()
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := &testGroup{metas: map[uint64]*Meta{}}
 		m := g.start(t, 1, crashfs.New(1), nil)
 		defer func() {

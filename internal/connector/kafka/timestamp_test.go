@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestFetchedTimestamp(t *testing.T) {
@@ -25,7 +25,7 @@ func TestFetchedTimestamp(t *testing.T) {
 
 // TestDeliveryTimeout checks that an attempt to write to unreachable brokers ends, regardless of a record's timestamp.
 func TestDeliveryTimeout(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &Cluster{config: &resource.KafkaCluster{Brokers: []string{"127.0.0.1:1"}}}
 		unreachable := kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
 			<-ctx.Done()

@@ -7,9 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // model is the documented schedule for a cluster that has a single memory.
@@ -93,7 +92,7 @@ func TestLoginsMatchTheModel(t *testing.T) {
 }
 
 func TestAcceptedLoginsDoNotQueue(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		newCluster(3).burst(t, slices.Repeat([]int{0, 1, 2}, 50))
 		if took := time.Since(began); took > time.Second {
@@ -103,7 +102,7 @@ func TestAcceptedLoginsDoNotQueue(t *testing.T) {
 }
 
 func TestHangingLoginDoesNotBlockOthers(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(2)
 		for host := range 2 {
 			if _, err := c.account(0, "old").Begin(t.Context()); err != nil {
@@ -119,7 +118,7 @@ func TestHangingLoginDoesNotBlockOthers(t *testing.T) {
 }
 
 func TestPartitionedNodesLimitTheirOwnLogins(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, all := newCluster(3), []int{0, 1, 2}
 		c.partition.Store(true)
 		c.setPassword("new")
@@ -133,7 +132,7 @@ func TestPartitionedNodesLimitTheirOwnLogins(t *testing.T) {
 }
 
 func TestUnusedCredentialsAreEvicted(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(1)
 		c.account(0, "expired token").Retry()
 		c.account(0, "watched").setRole(&Watch{}, roleStandby)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/peer"
@@ -131,7 +132,7 @@ func forSeeds(t *testing.T, count int, test func(*testing.T, *rand.Rand)) {
 	for i := range testkit.Seeds(count) {
 		seed := testkit.Seed() + uint64(i)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
+			synctest.Test(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
 		})
 	}
 }

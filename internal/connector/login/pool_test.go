@@ -8,9 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // use holds a connection for a while, and returns its age when it was acquired.
@@ -69,7 +68,7 @@ func TestPoolDropsAConnectionUnlessItsReplacementIsRejected(t *testing.T) {
 		"dead and rejected": {dialErr: errDenied, want: errDenied, dead: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				config, results := newCluster(1).poolConfig(0, "old"), []error{nil, c.dialErr, nil}
 				config.MaxAge = time.Second
 				config.Alive = func(context.Context, time.Time, time.Duration) bool { return !c.dead }
@@ -91,7 +90,7 @@ func TestPoolDropsAConnectionUnlessItsReplacementIsRejected(t *testing.T) {
 }
 
 func TestPoolKeepsItsMinimum(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(1)
 		config := c.poolConfig(0, "old")
 		config.MinOpen, config.FillInterval = 3, time.Minute
@@ -125,7 +124,7 @@ func agedPool(t *testing.T, config PoolConfig[time.Time], connections int) *Pool
 
 // The verification of a mirror holds a connection for a long time, so the lanes cannot share that one.
 func TestPoolKeepsAConnectionWhileAnotherIsInUse(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(1)
 		p := agedPool(t, c.poolConfig(0, "old"), 2)
 		reader, err := p.Acquire(t.Context())
@@ -143,7 +142,7 @@ func TestPoolKeepsAConnectionWhileAnotherIsInUse(t *testing.T) {
 // An idle connection is no substitute for the one that is being renewed, because it may be dead,
 // or go to a long reader.
 func TestPoolKeepsAnAgedConnectionAlthoughAnotherIsIdle(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(1)
 		config := c.poolConfig(0, "old")
 		checks := 0
@@ -162,7 +161,7 @@ func TestPoolKeepsAnAgedConnectionAlthoughAnotherIsIdle(t *testing.T) {
 func TestCanceledCallerLeavesWorkingConnectionsOpen(t *testing.T) {
 	for step, connections := range map[string]int{"login": 1, "ping": 2} {
 		t.Run(step, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(1)
 				caller, cancel := context.WithCancel(t.Context())
 				defer cancel()
@@ -198,7 +197,7 @@ func TestCanceledCallerLeavesWorkingConnectionsOpen(t *testing.T) {
 func TestSpareConnectionDoesNotExpireDuringALogin(t *testing.T) {
 	for name, password := range map[string]string{"rejected": "new", "accepted": "old"} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(1)
 				config := c.poolConfig(0, "old")
 				p := agedPool(t, config, 2)

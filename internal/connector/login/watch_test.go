@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // passwords has the value of the secret for each version.
@@ -167,7 +167,7 @@ func TestRotationInAnyOrder(t *testing.T) {
 }
 
 func TestOnlyTheRunningNodeRetries(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, nodes := startNodes(t, 1, false)
 		<-time.After(time.Minute)
 		c.setPassword("other")
@@ -190,7 +190,7 @@ func TestOnlyTheRunningNodeRetries(t *testing.T) {
 }
 
 func TestChangedSecretIsTriedAtOnce(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, nodes := startNodes(t, 1, true)
 		<-time.After(time.Minute)
 		c.setPassword("new")
@@ -203,7 +203,7 @@ func TestChangedSecretIsTriedAtOnce(t *testing.T) {
 }
 
 func TestNewPasswordIsNotAdoptedWithoutAVerdict(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, nodes := startNodes(t, 1, false)
 		<-time.After(time.Minute)
 		nodes[0].hangs.Store(true)
@@ -217,7 +217,7 @@ func TestNewPasswordIsNotAdoptedWithoutAVerdict(t *testing.T) {
 
 // A source moves to a server that rejects it at first, and the previous server stops responding.
 func TestUnresponsivePreviousServerDoesNotPreventRetries(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, nodes := startNodes(t, 1, true)
 		<-time.After(time.Minute)
 		nodes[0].oldHangs.Store(true)
@@ -233,7 +233,7 @@ func TestUnresponsivePreviousServerDoesNotPreventRetries(t *testing.T) {
 
 func TestRejectedHostDoesNotBlockOthers(t *testing.T) {
 	for running := 1; running <= 3; running++ {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c, nodes := startNodes(t, running, false)
 			c.locked(func() { c.bannedHosts = []int{1} })
 			for range 60 {
@@ -251,7 +251,7 @@ func TestRejectedHostDoesNotBlockOthers(t *testing.T) {
 }
 
 func TestHealthyProbeLogsInEveryFiveMinutes(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := startNodes(t, 0, false)
 		<-time.After(time.Hour)
 		c.locked(func() {

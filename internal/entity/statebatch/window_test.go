@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestWindow(t *testing.T) {
@@ -42,7 +42,7 @@ func TestWindow(t *testing.T) {
 		{name: "a backlog and long streams", took: queued, timeout: time.Minute, revision: 1 << 20, follows: true, commands: 1 << 16, want: minWindow},
 		{name: "a backlog near the timeout", took: queued, timeout: queued, revision: 5, follows: true, commands: 500, want: minWindow},
 	} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var mu sync.Mutex
 			var inFlight, peak, delivered int
 			b := &Batch{Query: Query{InOrder: true, Follows: c.follows}}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // partialModel also selects two tables that it does not capture. The mirror reads the topic of only one.
@@ -21,7 +21,7 @@ func (partialModel) Uncaptured() map[*tabledef.Table]string {
 }
 
 func TestUncapturedTableIsUnverified(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.nodes[1].opts.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
 			return partialModel{modelReader{c.model, sourceSide}}, nil

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // incompleteMirror is a subscription that catches up, and then rejects the wait because a table may lack rows.
@@ -21,7 +21,7 @@ func (m incompleteMirror) WaitForSubscription(ctx context.Context, q *gestav1.Wa
 }
 
 func TestMirrorWithIncompleteTableIsNotStalled(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.def.Key = nil
 		c.nodes[1].opts.Subscriptions = incompleteMirror{c}

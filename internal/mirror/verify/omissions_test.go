@@ -3,10 +3,10 @@ package verify
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 type omittingModel struct{ modelReader }
@@ -14,7 +14,7 @@ type omittingModel struct{ modelReader }
 func (omittingModel) Omissions(*tabledef.Table) string { return "column total is not captured" }
 
 func TestEqualTableReportsOmittedColumns(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.nodes[1].opts.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
 			return omittingModel{modelReader{c.model, sourceSide}}, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -14,7 +15,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // cluster simulates two nodes with the source shop and its mirror copy, whose SQLite file is on the second node.
@@ -160,7 +160,7 @@ func (c *cluster) expectError(q *request, want errs.Code) {
 }
 
 func TestInvalidRequests(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.expectError(&request{Name: "nowhere"}, errs.NotFound)
 		c.expectError(&request{Name: "plain"}, errs.Invalid)
@@ -172,7 +172,7 @@ func TestInvalidRequests(t *testing.T) {
 }
 
 func TestRunWaitsForALongSnapshot(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.source.snapshot = true
 		c.write(6, &record{id: 6})
@@ -189,7 +189,7 @@ func TestRunWaitsForALongSnapshot(t *testing.T) {
 
 func TestStalledMirrorIsStillCompared(t *testing.T) {
 	for _, state := range []string{"paused", "stopped", "retrying", "starting"} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			c.source.state, c.subscription.state = state, state
 			if r := c.finish(c.call(&request{Name: "copy"})); r.GetState() != Equal {
@@ -205,7 +205,7 @@ func TestStalledMirrorIsStillCompared(t *testing.T) {
 }
 
 func TestUnreachableSourceIsUnverified(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.unreachable = errors.New("connection refused")
 		for _, tables := range [][]string{nil, {"items"}} {
@@ -217,7 +217,7 @@ func TestUnreachableSourceIsUnverified(t *testing.T) {
 }
 
 func TestCanceledAndAbandonedRunsFreeTheirSlots(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.source.snapshot = true
 		first, second := c.call(&request{Name: "copy"}), c.call(&request{Name: "copy"})

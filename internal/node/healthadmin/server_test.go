@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // member returns a server with one check, and the sender that reaches it.
@@ -37,7 +37,7 @@ func member(name string, others map[string]peer.Sender, check health.Check) (*Se
 
 // Every member is either checked or listed as a problem.
 func TestListProblems(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
 		silent := func(ctx context.Context, _ string, _ []byte) ([]byte, error) {

@@ -4,14 +4,13 @@ import (
 	"context"
 	"runtime/debug"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Requests without a slot wait briefly, and are then admitted one at a time unless memory is low.
 func TestReceiveLimiter(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newReceiveLimiter()
 		for range receiveSlots {
 			if !c.acquire(t.Context()) {

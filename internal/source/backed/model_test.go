@@ -418,7 +418,7 @@ func TestSimulation(t *testing.T) {
 	for kind, name := range []string{"plain", "old brokers", "decisions"} {
 		t.Run(name, func(t *testing.T) {
 			for i := range uint64(count) {
-				testkit.Bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					w := kafkatest.NewSimulation(first+i, map[string]int32{"t": numPartitions})
 					defer w.Stop()
 					if w.LegacyProtocol = kind == 1; *seed != 0 {

@@ -14,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // panicInjector is a Backend, its Writer and their Log. It panics at one entry point until it is fixed.
@@ -51,7 +50,7 @@ func TestPanicStopsTopicUntilResumed(t *testing.T) {
 		"open": errs.Unavailable, "take": errs.Unavailable,
 		"write": errs.UnknownOutcome, "over": errs.UnknownOutcome, "close": errs.UnknownOutcome, "source": errs.UnknownOutcome,
 	} {
-		t.Run(at, func(t *testing.T) { testkit.Bubble(t, func(t *testing.T) { testPanicAt(t, at, want) }) })
+		t.Run(at, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testPanicAt(t, at, want) }) })
 	}
 }
 

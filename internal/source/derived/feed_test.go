@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -16,7 +17,6 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const copyAllSpec = "topic: made\nevents: {topic: orders}\n"
@@ -174,7 +174,7 @@ func TestStreamContinuesAfterDeletion(t *testing.T) {
 }
 
 // TestNewShardsAreReadFromStart verifies that shards and topics created after the source are read from their start.
-func TestNewShardsAreReadFromStart(t *testing.T) { testkit.Bubble(t, testNewShards) }
+func TestNewShardsAreReadFromStart(t *testing.T) { synctest.Test(t, testNewShards) }
 
 func testNewShards(t *testing.T) {
 	log := newMemLog(1, 2)
@@ -262,7 +262,7 @@ func TestStatusReportsFailures(t *testing.T) {
 // retention and erasure do not wait for them, and that nothing is written while no input arrives.
 func TestIdleCheckpoint(t *testing.T) {
 	for _, input := range []string{"topic: orders, where: data.total > 5", "topic: orders, types: [Rare]", `topics: ["o*"], types: [Rare]`} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log := newMemLog(1)
 			log.topic("orders", 1)
 			w := derive(t, log, "topic: made\nevents: {"+input+"}\n", 0, 1)

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
-
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // piped returns a stream to a silent server, and a channel with the positions that the server receives.
@@ -33,7 +31,7 @@ func piped(t *testing.T) (st *stream, reported chan LSN) {
 
 // The log takes 90 s to commit a transaction. The server still gets status updates, but no new position.
 func TestSlowLogKeepsSessionAlive(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		st, reported := piped(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 		defer cancel()
@@ -52,7 +50,7 @@ func TestSlowLogKeepsSessionAlive(t *testing.T) {
 
 // A server that is shutting down either gets the requested confirmation promptly or is disconnected.
 func TestConfirmationRequest(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		st, reported := piped(t)
 		ended := make(chan error, 1)
 		go func() { ended <- st.report(t.Context()) }()
@@ -71,7 +69,7 @@ func TestConfirmationRequest(t *testing.T) {
 
 // A server may be silent while it decodes other tables' changes, but not indefinitely.
 func TestReadTimeout(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		st, _ := piped(t)
 		began := time.Now()
 		if _, err := st.receive(); err == nil || time.Since(began) != readTimeout {

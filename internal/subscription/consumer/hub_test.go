@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestShortLeaseWithLongLease checks that a short lease expires on time while another consumer holds a long one.
 func TestShortLeaseWithLongLease(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := &hub{Attempts: NewAttempts("0-x-")}
 		for range 2 {
 			h.put(t.Context(), &Attempt{Event: &subscription.Event{}, OnDone: func(error) {}})
@@ -90,7 +89,7 @@ func TestNothingIsOfferedAfterCancellationOrShutdown(t *testing.T) {
 
 // A consumer that is draining in order to take an isolated event must resume if that event is withdrawn.
 func TestWithdrawingIsolatedEventWakesConsumer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h := &hub{Attempts: NewAttempts("0-x-")}
 		stopping, running := &Sink{hub: h}, &Sink{hub: h}
 		offerOne(t.Context(), running, 1)

@@ -3,19 +3,19 @@ package runner
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // forEachPausedSink runs a test for each sink type, with a paused subscription that is created after three events.
 func forEachPausedSink(t *testing.T, test func(t *testing.T, m *Subscriptions, log *subscriptiontest.MemLog, resume func())) {
 	for name, spec := range map[string]string{"http": subscriptiontest.WebhookSpec, "postgres": postgresSpec, "sqlite": sqliteSpec} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d, log, to := &fakeResources{}, subscriptiontest.NewMemLog(), subscription.OpenedSink{TxSink: subscriptiontest.NewMemTable()}
 				if name == "http" {
 					to = subscription.OpenedSink{Sink: &subscriptiontest.MemSink{}}

@@ -8,7 +8,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // slowLog delays appends, and drops those that are canceled in the meantime.
@@ -23,7 +22,7 @@ func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, er
 
 // A paused subscription reports its lag from the cursor copy, so stopping the worker must not cancel that write.
 func TestCheckpointCopyInFlightSurvivesStop(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Add("orders", "a", "Paid", 1)
 		pipeline := ordersPipeline(Pipeline{TxSink: &subscriptiontest.MemTable{Counts: map[string]int{}}, CopyCheckpoint: true})

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // requestLog is a webhook that records each request as a list of keys, with a dot after the end of a commit.
@@ -70,7 +70,7 @@ func perCommit(onError string) string {
 func TestPerCommitSurvivesFailures(t *testing.T) {
 	failures := []subscription.Failure{{}, {Lost: true}, {Fault: subscription.FaultSize}, {Fault: subscription.FaultEvent}, {Fault: subscription.FaultSink}, {Fault: subscription.FaultTransient}}
 	for seed := range uint64(10) {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			random, d, log := rand.New(rand.NewPCG(seed, 1)), &fakeResources{}, subscriptiontest.NewMemLog()
 			var want []string
 			for range 40 {
@@ -108,7 +108,7 @@ func TestPerCommitSkipsWholeCommit(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 				for _, keys := range []string{"ab", "cxd", "ef"} {
 					commitKeys(t, log, keys)
@@ -137,7 +137,7 @@ func TestPerCommitSkipsWholeCommit(t *testing.T) {
 // A parked commit is one dead letter. It is replayed whole, and stays parked if that fails.
 func TestPerCommitParksWholeCommit(t *testing.T) {
 	for _, fault := range []subscription.Fault{subscription.FaultPark, subscription.FaultEvent, subscription.FaultSink} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 			for _, keys := range []string{"ab", "cxd", "ef"} {
 				commitKeys(t, log, keys)
@@ -180,7 +180,7 @@ func TestPerCommitParksWholeCommit(t *testing.T) {
 // Without strict order, each stream shows where its part of a commit ends, also when it is replayed after a failure.
 func TestCommitEndsPerStream(t *testing.T) {
 	for _, failures := range []int{0, 2} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 			for _, keys := range []string{"aab", "a", "bbaaa"} {
 				commitKeys(t, log, keys)

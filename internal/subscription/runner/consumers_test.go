@@ -17,12 +17,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/consumer"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestRestartReclaimsEvents checks that a rewind reclaims a consumer's event, so that it is never in flight twice.
 func TestRestartReclaimsEvents(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, group := subscriptiontest.NewMemLog(), newTestGroup(t)
 		log.Add("orders", "a", "Paid", 1)
 		w, stop := start(t, group.source(log), log)
@@ -43,7 +42,7 @@ func TestRestartReclaimsEvents(t *testing.T) {
 
 // TestManyConsumers checks that a group keeps all its consumers busy even if some streams always fail.
 func TestManyConsumers(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const consumers, streams = 50, 2000
 		d, log, handled := &fakeResources{}, subscriptiontest.NewMemLog(), atomic.Int64{}
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
@@ -91,7 +90,7 @@ func TestManyConsumers(t *testing.T) {
 // TestPoisonEventCrashesConsumer checks that an event that crashes every consumer that takes it is parked, and that the
 // other events in the same batches complete.
 func TestPoisonEventCrashesConsumer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, handled := &fakeResources{}, subscriptiontest.NewMemLog(), map[string]bool{}
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := startWithSinks(t, d, log, nil)
@@ -132,7 +131,7 @@ func TestPoisonEventCrashesConsumer(t *testing.T) {
 // event.
 func TestParkInStrictOrder(t *testing.T) {
 	for onError, want := range map[string]string{"wait": subscription.Stopped, "stop": subscription.Stopped, "skip": subscription.Running} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
 			d.set(subscriptionResource("mails", 1, false, `{"topic":"orders","order":"strict","on_error":"`+onError+`","to":{"http":{"url":"http://mail.example"}}}`))
 			m := startSubscriptions(t, d, log, sink)
@@ -154,7 +153,7 @@ func TestParkInStrictOrder(t *testing.T) {
 
 // TestDeletedSubscriptionIsPruned checks that deleting a subscription frees its counters and its consumer group.
 func TestDeletedSubscriptionIsPruned(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := &fakeResources{}
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
 		m := startSubscriptions(t, d, subscriptiontest.NewMemLog(), nil)
@@ -173,7 +172,7 @@ func TestDeletedSubscriptionIsPruned(t *testing.T) {
 // TestConsumerDisconnect checks that a disconnected consumer's events are available again immediately, and that the
 // disconnect is not a failure of the subscription.
 func TestConsumerDisconnect(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := startWithSinks(t, d, log, nil)
@@ -199,7 +198,7 @@ func TestConsumerDisconnect(t *testing.T) {
 // TestOneConsumerCrash checks that the events of a crashed consumer are redelivered together, and that only a second
 // crash isolates them. Neither crash counts against an event.
 func TestOneConsumerCrash(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := startWithSinks(t, d, log, nil)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // busyEvents is a backlog of 64 KiB events that exceeds a lane's window.
@@ -53,7 +53,7 @@ func deferBusyStream(t *testing.T) (*Subscriptions, *subscriptiontest.MemLog, *g
 
 // TestDeferredStream checks that a deferred stream appears as lag and not as a failure.
 func TestDeferredStream(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m, _, sink := deferBusyStream(t)
 		if s := singleLaneStatus(t, m); s.State != subscription.Running || len(s.Held) > 0 || s.Lag() != busyEvents || s.Position.Offset != 0 || s.Oldest.IsZero() {
 			t.Errorf("lag %d: %+v", s.Lag(), s)
@@ -72,7 +72,7 @@ func TestDeferredStream(t *testing.T) {
 
 // TestDeferredStreamIsTrimmed checks that a lane stops if retention deletes the backlog of a deferred stream.
 func TestDeferredStreamIsTrimmed(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m, log, sink := deferBusyStream(t)
 		log.Trim(50)
 		close(sink.open)

@@ -17,7 +17,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // funcSink is a Sink that calls a function for each event.
@@ -38,7 +37,7 @@ func (funcSink) Close() {}
 // later events.
 func TestStreamDeletedWhileParked(t *testing.T) {
 	for _, policy := range []lane.ErrorPolicy{lane.ParkStream, lane.ParkEvent} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log, set := subscriptiontest.NewMemLog(), testSettings
 			set.OnError = policy
 			var got []string
@@ -73,7 +72,7 @@ func TestStreamDeletedWhileParked(t *testing.T) {
 
 // TestEventDeletedWhileBuffered checks that an event that is deleted while it is buffered is not delivered.
 func TestEventDeletedWhileBuffered(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		var open atomic.Bool
 		var got []string
@@ -217,7 +216,7 @@ func (r notifyingReader) Next(ctx context.Context) (event.Batch, error) {
 func TestErasedJustAfterRead(t *testing.T) {
 	for _, during := range []string{"read", "inexact read", "replay", "earlier delivery", "state"} {
 		t.Run(during, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				log := &reportingLog{MemLog: subscriptiontest.NewMemLog(), inexact: during == "inexact read"}
 				log.Add("orders", "a", "Paid", 3)
 				var got []uint64
@@ -260,7 +259,7 @@ func TestErasedJustAfterRead(t *testing.T) {
 // TestErasedJustAfterOffer checks that a consumer does not receive an event that was erased after it was offered, and
 // that events read after the erasure are not rechecked, however long they wait.
 func TestErasedJustAfterOffer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, group, set := &reportingLog{MemLog: subscriptiontest.NewMemLog()}, newTestGroup(t), testSettings
 		set.BatchEvents, set.Mode = 1, lane.Consumers
 		log.Add("orders", "a", "Paid", 1)

@@ -13,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func jsonState(text string) *event.State {
@@ -23,7 +22,7 @@ func jsonState(text string) *event.State {
 
 // TestEntityStates checks the state that accompanies each event: from a snapshot, folded, or nil after a deletion.
 func TestEntityStates(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, hook := subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}
 		log.Add("orders", "a", "Paid", 3)
 		last := event.Event{ID: "last", Type: "Paid"}
@@ -71,7 +70,7 @@ func TestEntityStates(t *testing.T) {
 
 // TestLargeEntityStates checks that batches shrink if the states are large.
 func TestLargeEntityStates(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, hook, limit := subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}, 0
 		log.Add("orders", "a", "Paid", 200)
 		large := jsonState(strings.Repeat(" ", 1<<20) + "1")

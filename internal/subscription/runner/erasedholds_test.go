@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestRemovalEndsRetryDelay checks that a retry delay ends with the removal of its event, but not of another one.
@@ -24,7 +24,7 @@ func TestRemovalEndsRetryDelay(t *testing.T) {
 	} {
 		for _, requested := range []time.Duration{0, 2 * time.Hour} {
 			t.Run(fmt.Sprint(name, " ", requested), func(t *testing.T) {
-				testkit.Bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					log, set := subscriptiontest.NewMemLog(), testSettings
 					set.Mode, set.BatchEvents, set.RetryInterval = c.mode, 1, time.Hour
 					var attempts, delivered atomic.Int32

@@ -17,7 +17,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // batchLimitSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.
@@ -61,7 +60,7 @@ func (n *batchLimitSink) Close() {}
 // too large on its own is parked.
 func TestOversizedBatches(t *testing.T) {
 	for limit, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &batchLimitSink{limit: limit, fault: subscription.FaultSize}
 			d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, `example"`, `example","batch":40`, 1)))
 			log.Add("orders", "a", "Paid", 40)
@@ -80,7 +79,7 @@ func TestOversizedBatches(t *testing.T) {
 // TestSlowStartAfterOutage checks that a sink gets one request at a time after an outage, and that concurrency then
 // increases.
 func TestSlowStartAfterOutage(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &batchLimitSink{limit: 1, unreachable: true}
 		d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"concurrency":8,`, 1)))
 		startSubscriptions(t, d, log, sink)
@@ -117,7 +116,7 @@ func widths(of map[time.Time]int) (all []int) {
 
 // TestSinkPanicIsIsolated checks that a sink's panic stops only its own subscription and appears in the status.
 func TestSinkPanicIsIsolated(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		d.set(subscriptionResource("broken", 1, false, postgresSpec), subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: well}, "postgres": {TxSink: panickingTxSink{}}})
@@ -142,7 +141,7 @@ func (panickingTxSink) Close() {}
 
 // TestOpenFailureIsIsolated checks that a subscription whose sink cannot be opened does not block others.
 func TestOpenFailureIsIsolated(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		d.set(subscriptionResource("broken", 1, false, postgresSpec), subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := NewSubscriptions(Options{
@@ -163,7 +162,7 @@ func TestOpenFailureIsIsolated(t *testing.T) {
 // TestChangedWhileParked checks that a changed subscription keeps its parked streams, and that applying an identical
 // definition restarts nothing.
 func TestChangedWhileParked(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := startSubscriptions(t, d, log, sink)
@@ -186,7 +185,7 @@ func TestChangedWhileParked(t *testing.T) {
 // TestFaultStopHaltsUntilResume checks that a sink that responds with FaultStop is not called again until the subscription is resumed, and
 // that delivery then continues from the checkpoint.
 func TestFaultStopHaltsUntilResume(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultStop, Code: "410"}}
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := startSubscriptions(t, d, log, sink)
@@ -208,7 +207,7 @@ func TestFaultStopHaltsUntilResume(t *testing.T) {
 // TestEventTerminatesSession checks that an event that always terminates the database session blocks only its own stream, like
 // a rejected one, and that retries back off.
 func TestEventTerminatesSession(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, db := &fakeResources{}, subscriptiontest.NewMemLog(), &fatalTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
 		d.set(subscriptionResource("mails", 1, false, postgresSpec))
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"postgres": {TxSink: db}})
@@ -242,7 +241,7 @@ func (f *fatalTable) Commit(ctx context.Context, lane subscription.Lane, known s
 
 // TestLongHeldLock checks that a lane waits for another session's lock, reports it in the status and parks nothing.
 func TestLongHeldLock(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, locked := &fakeResources{}, subscriptiontest.NewMemLog(), subscriptiontest.NewMemTable()
 		attempts := 0
 		locked.Reject = func(*subscription.Event) error {
@@ -270,7 +269,7 @@ func TestLongHeldLock(t *testing.T) {
 // other streams continue.
 
 func TestParkedEventsAreBounded(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark, Reason: "no such customer"}}
 		d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"on_error":"park_event",`, 1)))
 		before := subscription.Checkpoint{Holds: map[subscription.HoldKey]subscription.Hold{}}
@@ -298,7 +297,7 @@ func TestParkedEventsAreBounded(t *testing.T) {
 // TestParkedActionsAtTheLimit checks that the status reports the limit even between failures, with a remedy that applies
 // to actions, and that other pairs continue.
 func TestParkedActionsAtTheLimit(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad", Failure: &subscription.Failure{Fault: subscription.FaultPark}}
 		d.set(subscriptionResource("@actions.payment", 1, false, subscriptiontest.WebhookSpec))
 		before := subscription.Checkpoint{Holds: map[subscription.HoldKey]subscription.Hold{}}

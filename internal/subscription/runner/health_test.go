@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
@@ -12,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // timingOutSink fails every delivery after half a minute.
@@ -28,7 +28,7 @@ func (*timingOutSink) Deliver(ctx context.Context, _ []subscription.Event) error
 
 // TestStallCountsFromFirstAttempt checks that the duration of a failed attempt does not delay the problem.
 func TestStallCountsFromFirstAttempt(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		open := func(*resource.Subscription) (subscription.OpenedSink, error) {

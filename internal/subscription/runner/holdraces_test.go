@@ -12,7 +12,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // These tests change a hold or delete its stream while one of its events is in flight.
@@ -26,7 +25,7 @@ type manualGroup struct {
 }
 
 func withManualGroup(t *testing.T, policy lane.ErrorPolicy, test func(g *manualGroup)) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		set := testSettings
 		set.BatchEvents, set.Mode, set.OnError, set.Attempts, set.MinRetryDuration, set.RetryInterval = 1, lane.Consumers, policy, 1, 0, 100*time.Millisecond
 		log, group := subscriptiontest.NewMemLog(), newTestGroup(t)

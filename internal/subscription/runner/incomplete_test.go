@@ -10,7 +10,6 @@ import (
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestIncompleteTableIsReported(t *testing.T) {
@@ -25,7 +24,7 @@ func TestIncompleteTableIsReported(t *testing.T) {
 }
 
 func TestWaitFailsForAnIncompleteMirror(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, incomplete := subscriptiontest.NewMemLog(), define("shop.log", "", 1)
 		data, _ := json.Marshal(tabledef.Table{Source: "shop", Name: "log", Topic: "shop.log", Version: 1, Incomplete: true})
 		incomplete.Data = string(data)

@@ -3,17 +3,17 @@ package runner
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestLagExcludesOtherTopics checks the lag of a retrying and of a stopped lane.
 func TestLagExcludesOtherTopics(t *testing.T) {
 	for state, fault := range map[string]subscription.Fault{subscription.Retrying: subscription.FaultSink, subscription.Stopped: subscription.FaultStop} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 			d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 			m := startSubscriptions(t, d, log, &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: fault}})
@@ -31,7 +31,7 @@ func TestLagExcludesOtherTopics(t *testing.T) {
 
 // TestRetryAfterIsShown checks that the status shows the end of a delay that the sink has requested.
 func TestRetryAfterIsShown(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := startSubscriptions(t, d, log, &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultSink, Code: "429", RetryAfter: 30 * time.Minute}})

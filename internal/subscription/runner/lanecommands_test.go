@@ -16,7 +16,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // fakeResources is a mutable list of resources.
@@ -73,7 +72,7 @@ func upTo(offset uint64) position.List { return position.List{{Shard: 1, Offset:
 // TestPoisonEventParksStream follows a rejected event: its stream is parked while others continue, Wait reports it, and
 // after a fix a replay delivers the whole stream in order.
 func TestPoisonEventParksStream(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad"}
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := startSubscriptions(t, d, log, sink)
@@ -105,7 +104,7 @@ func TestPoisonEventParksStream(t *testing.T) {
 // TestUnattributedFailureIsNotParked checks that nothing is parked while no other stream can attribute the failure, and that the status
 // names the event so that it can be skipped.
 func TestUnattributedFailureIsNotParked(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad"}
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := startSubscriptions(t, d, log, sink)
@@ -139,7 +138,7 @@ func TestUnattributedFailureIsNotParked(t *testing.T) {
 // TestSinkOutage checks that hours of sink outage or authentication failures park nothing.
 func TestSinkOutage(t *testing.T) {
 	for _, f := range []*subscription.Failure{{Fault: subscription.FaultSink, Code: "401"}, {Code: "500"}} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: f}
 			d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 			m := startSubscriptions(t, d, log, sink)
@@ -165,7 +164,7 @@ func TestSinkOutage(t *testing.T) {
 // TestPauseAndReapply checks that a pause stops delivery, and that a reapplied subscription resumes from its
 // checkpoint.
 func TestPauseAndReapply(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		startSubscriptions(t, d, log, sink)
@@ -189,7 +188,7 @@ func TestPauseAndReapply(t *testing.T) {
 
 // TestRetryAfterInStrictOrder checks that a sink's RetryAfter is honored in strict order too.
 func TestRetryAfterInStrictOrder(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultEvent, RetryAfter: time.Hour}}
 		d.set(subscriptionResource("mails", 1, false, strings.Replace(subscriptiontest.WebhookSpec, "{", `{"order":"strict",`, 1)))
 		startSubscriptions(t, d, log, sink)

@@ -12,13 +12,12 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestSharedMemoryBudget checks that lanes with unavailable sinks stay within the node's memory budget and do not block
 // a healthy lane.
 func TestSharedMemoryBudget(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const lanes, total = 50, 2 << 20
 		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		all := []resource.Resource{subscriptionResource("well", 1, false, subscriptiontest.WebhookSpec)}

@@ -13,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // mergingTable is a KeyMerger whose keys always conflict.
@@ -24,7 +23,7 @@ const mergeCause = "column id merges keys"
 func (mergingTable) MergedKeys() string { return mergeCause }
 
 func TestMergedKeysAreReported(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		const spec = `{"topic": "orders", "to": {"postgres": {"url": "postgres://db", "table": "t"}}}`
 		d.set(subscriptionResource("copy", 1, false, spec))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -12,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // waitBriefly returns the code with which `subscriptions wait` ends within a few seconds.
@@ -33,7 +33,7 @@ func rejectKey(key string) func(*subscription.Event) error {
 }
 
 func TestMirrorReceivesDefinitions(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Transaction(define("shop.orders", "", 1), define("shop.items", "", 1), define("other", "", 1), row("shop.orders", "1"))
 		log.Transaction(define("shop.orders", "", 2))
@@ -57,7 +57,7 @@ func TestMirrorReceivesDefinitions(t *testing.T) {
 }
 
 func TestMirrorStartsMidLog(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
 		log.Transaction(define("shop.orders", "", 1), define("shop.empty", "", 1), row("shop.orders", "1"))
 		log.Transaction(define("shop.orders", "", 2))
@@ -79,7 +79,7 @@ func TestMirrorStartsMidLog(t *testing.T) {
 
 // TestMirrorRowsBeforeTheFirstDefinition covers rows that a version without definitions has written.
 func TestMirrorRowsBeforeTheFirstDefinition(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		_, table := newCopy(t, log, mirrorSpec)
 		table.failWith(func(e *subscription.Event) error {
@@ -96,7 +96,7 @@ func TestMirrorRowsBeforeTheFirstDefinition(t *testing.T) {
 }
 
 func TestMirrorIgnoresDeletedTopics(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
 		log.Transaction(define("shop.orders", "", 1), define("shop.deleted", "", 1))
 		<-time.After(2 * topicDelay)
@@ -113,7 +113,7 @@ func TestMirrorIgnoresDeletedTopics(t *testing.T) {
 
 func TestMirrorWaitsAtAFailingTransaction(t *testing.T) {
 	for _, policy := range []string{"wait", "stop"} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log := subscriptiontest.NewMemLog()
 			m, table := newCopy(t, log, strings.Replace(mirrorSpec, "{", `{"on_error":"`+policy+`",`, 1))
 			table.failWith(rejectKey("bad"))
@@ -152,7 +152,7 @@ func TestMirrorWaitsAtAFailingTransaction(t *testing.T) {
 }
 
 func TestMirrorSkipsADefinition(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, table := newCopy(t, log, mirrorSpec)
 		table.failWith(rejectKey("shop.odd/"))
@@ -175,7 +175,7 @@ func TestMirrorRewind(t *testing.T) {
 		"table without a key": {[]subscriptiontest.Change{define("shop.log", "", 1), row("shop.log", "")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				log := subscriptiontest.NewMemLog()
 				log.Transaction(define("shop.orders", "", 1), row("shop.orders", "1"))
 				log.Transaction(c.later...)

@@ -13,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // gatedTable is a TxSink whose batches wait until a gate opens.
@@ -36,7 +35,7 @@ func (g gatedTable) Commit(ctx context.Context, lane subscription.Lane, known su
 }
 
 func TestFewLanesExceedTheMemoryBudget(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const lanes, parts, partRows = 6, 20, 20
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		for i := range parts {

@@ -17,7 +17,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // panicInjector is a TxSink, a Sink and a Condition that panics at one entry point until it is fixed.
@@ -123,7 +122,7 @@ func TestPanicStopsOnlyItsSubscription(t *testing.T) {
 	}
 	for point, spec := range points {
 		for _, at := range []string{point, point + " error"} {
-			t.Run(at, func(t *testing.T) { testkit.Bubble(t, func(t *testing.T) { testPanicAt(t, at, spec) }) })
+			t.Run(at, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testPanicAt(t, at, spec) }) })
 		}
 	}
 }
@@ -166,7 +165,7 @@ func testPanicAt(t *testing.T, at, spec string) {
 
 func TestPanicInAdministrativeCall(t *testing.T) {
 	for _, at := range []string{"pause", "close"} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, b := &fakeResources{}, &panicInjector{MemTable: &subscriptiontest.MemTable{Counts: map[string]int{}}, at: at}
 			d.set(subscriptionResource("broken", 1, false, panickingTableSpec))
 			m := b.lead(t, d, subscriptiontest.NewMemLog(), nil)
@@ -184,7 +183,7 @@ func TestPanicInAdministrativeCall(t *testing.T) {
 
 // An operator can move a stopped subscription past the event that causes the panic.
 func TestRestartAfterPanic(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, b := &fakeResources{}, subscriptiontest.NewMemLog(), &panicInjector{at: "deliver"}
 		d.set(subscriptionResource("broken", 1, false, panickingWebhookSpec))
 		log.Add("orders", "a", "Paid", 1)

@@ -10,7 +10,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func stateOf(t *testing.T, m *Subscriptions, name string) lane.Status {
@@ -25,7 +24,7 @@ func stateOf(t *testing.T, m *Subscriptions, name string) lane.Status {
 // TestPauseFlagFencesWorker checks that the pause flag in the sink fences a worker that is unaware of the pause, and that
 // delivery continues after a resume.
 func TestPauseFlagFencesWorker(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}
 		d.set(subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec))
 		m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: table})
@@ -56,7 +55,7 @@ func TestPauseFlagFencesWorker(t *testing.T) {
 // resumes or restarts it.
 func TestReplacedTableStopsSubscription(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log, table := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}
 			d.set(subscriptionResource("orders", 1, false, subscriptiontest.OrderTableSpec))
 			m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: table})
@@ -90,7 +89,7 @@ func TestReplacedTableStopsSubscription(t *testing.T) {
 // TestRewindWithStatements checks that custom statements are never applied twice. A rewind is allowed only before the
 // first event, or after the tables were emptied during a pause.
 func TestRewindWithStatements(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}
 		d.set(subscriptionResource("balances", 1, false, subscriptiontest.BalancesSpec))
 		m := startSubscriptionsWith(t, d, log, subscription.OpenedSink{TxSink: table})

@@ -4,19 +4,19 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestLagAfterAddingTopics checks that events from before a topic was added do not count as lag, even while the
 // subscription is paused.
 func TestLagAfterAddingTopics(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1}, "sent": {2}})
 		log := subscriptiontest.NewMemLog()
@@ -55,7 +55,7 @@ func TestLagAfterAddingTopics(t *testing.T) {
 // TestAddedTopicsStartAtScopePosition checks that added topics start at their scope's position, both on a shard that the subscription
 // already reads and on a new one.
 func TestAddedTopicsStartAtScopePosition(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics, sink, table := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}, &subscriptiontest.RejectingSink{}, &subscriptiontest.LaneTables{}
 		topics.Set(map[string][]uint32{"orders": {1}, "paid": {1}, "sent": {2}})
 		m := NewSubscriptions(Options{

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // postponingMirror is a Mirror that has a postponed change while failing is set.
@@ -31,7 +31,7 @@ func (m *postponingMirror) Postponed(subscription.Lane) []subscription.Postponed
 }
 
 func TestStatusShowsPostponedChanges(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, d := subscriptiontest.NewMemLog(), &fakeResources{changed: make(chan struct{})}
 		sink := &postponingMirror{batchTable: &batchTable{MemTable: subscriptiontest.NewMemTable()}}
 		d.set(subscriptionResource("copy", 1, false, mirrorSpec))

@@ -9,12 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestPartialRefillNeedsConfirmation loses a sink's data twice. The second time, retention has deleted an event.
 func TestPartialRefillNeedsConfirmation(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Add("orders", "a", "Paid", 1)
 		log.Add("orders", "b", "Paid", 1)

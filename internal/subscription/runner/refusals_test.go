@@ -12,7 +12,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func refusedChange(topic, key string) subscriptiontest.Change {
@@ -40,7 +39,7 @@ func wantRefusals(t *testing.T, m *Subscriptions, want string) {
 
 func TestRefusedChangesAreDeadLetters(t *testing.T) {
 	for _, spec := range []string{upsertSpec, mirrorSpec} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
 			m, stop := startCopy(t, log, table, subscriptionResource("copy", 1, false, spec))
 			for _, key := range []string{"1", "2", "3", "3", "4"} {
@@ -82,7 +81,7 @@ func TestRefusedChangesAreDeadLetters(t *testing.T) {
 
 // TestRefusalInATableWithoutAKey checks that only a new snapshot resolves it, because the stream has many rows.
 func TestRefusalInATableWithoutAKey(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, _ := newCopy(t, log, mirrorSpec)
 		log.Transaction(refusedChange("shop.all", "log"), subscriptiontest.Change{Topic: "shop.all", Key: "log", Typ: tabledef.RowInserted, Data: `{"key":{}}`})
@@ -93,7 +92,7 @@ func TestRefusalInATableWithoutAKey(t *testing.T) {
 }
 
 func TestRefusalsAreBounded(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, all := subscriptiontest.NewMemLog(), rows(0, 3*lane.MaxRefusals)
 		m, table := newCopy(t, log, upsertSpec)
 		for _, r := range all {
@@ -120,7 +119,7 @@ func TestRefusedEventsInOtherTables(t *testing.T) {
 		strings.Replace(upsertSpec, `,"upsert":{"id":"key"}`, "", 1),
 		strings.Replace(upsertSpec, "{", `{"types":["gesta.refused"],`, 1),
 	} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log := subscriptiontest.NewMemLog()
 			m, table := newCopy(t, log, spec)
 			log.Transaction(refusedChange("shop.orders", "1"))
@@ -131,7 +130,7 @@ func TestRefusedEventsInOtherTables(t *testing.T) {
 }
 
 func TestRefusalNamesItsSource(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, table := newCopy(t, log, upsertSpec)
 		log.Transaction(define("shop.orders", "", 1), refusedChange("shop.orders", "1"))
@@ -143,7 +142,7 @@ func TestRefusalNamesItsSource(t *testing.T) {
 
 // A record that a Kafka source refused has no table definition, and only a skip resolves it.
 func TestRefusalWithoutTableSuggestsSkip(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		m, table := newCopy(t, log, upsertSpec)
 		log.Transaction(refusedChange("shop.orders", "1"))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -13,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestReplayDoesNotOverwrite parks the events marked with "!", replays all of them, and checks which ones are applied.
@@ -47,7 +47,7 @@ func TestReplayDoesNotOverwrite(t *testing.T) {
 		"stream with statements":    {updates, lane.Rows, "a1! a1 b2", "a1 a1", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				log, table, events := subscriptiontest.NewMemLog(), subscriptiontest.NewMemTable(), strings.Fields(c.events)
 				var repaired bool
 				var applied []string

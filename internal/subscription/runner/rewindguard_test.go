@@ -13,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // countingDatabase is a SQL database whose subscriptions count their events in one table.
@@ -110,7 +109,7 @@ func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
 		"topic added again": readded,
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				m, d, log, db := startCounting(t)
 				d.set(next)
 				db.want(t, 2)
@@ -132,7 +131,7 @@ func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
 }
 
 func TestNewLaneOfOtherTopicsStarts(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		_, d, log, db := startCounting(t)
 		log.Add("refunds", "a", "Paid", 4)
 		log.Add("orders", "a", "Paid", 1)
@@ -143,7 +142,7 @@ func TestNewLaneOfOtherTopicsStarts(t *testing.T) {
 }
 
 func TestLostCheckpointDoesNotRepeatStatements(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m, _, log, db := startCounting(t)
 		saved := db.swap(map[subscription.Lane]subscription.Row{}, 2)
 		log.Add("orders", "a", "Paid", 1)
@@ -169,7 +168,7 @@ func TestLostCheckpointDoesNotRepeatStatements(t *testing.T) {
 // TestIdleLaneDetectsRestore restores the database to an earlier checkpoint while no events arrive.
 func TestIdleLaneDetectsRestore(t *testing.T) {
 	for _, waits := range []bool{false, true} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m, _, log, db := startCounting(t)
 			lane := subscription.Lane{Subscription: "balances_1", Shard: 1}
 			dump, _ := db.Load(t.Context(), lane)

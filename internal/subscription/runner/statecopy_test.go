@@ -10,7 +10,6 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/declared"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestUntypedKindsKeepEachOthersColumns(t *testing.T) {
@@ -41,7 +40,7 @@ func TestUntypedKindsKeepEachOthersColumns(t *testing.T) {
 // The sink has received no event from the history that it followed, so the lane starts again from its initial checkpoint.
 func TestEmptyLaneKeepsClearsFieldsInAnotherHistory(t *testing.T) {
 	for _, clearsFields := range []bool{true, false} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log, table := subscriptiontest.NewMemLog(), subscriptiontest.NewMemTable()
 			log.Add("orders", "a", "Paid", 1)
 			foreign := position.Position{Shard: 1, History: log.Position(0).History + 1, Offset: 5}

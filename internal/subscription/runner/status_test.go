@@ -20,7 +20,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // evenRevisions is a Condition that matches even revisions and fails on events of type Broken.
@@ -79,7 +78,7 @@ const postgresSpec = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y"
 func TestLagWhilePaused(t *testing.T) {
 	for name, spec := range map[string]string{"http": subscriptiontest.WebhookSpec, "postgres": postgresSpec, "sqlite": sqliteSpec} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 				sinks := map[string]subscription.OpenedSink{"http": {Sink: &subscriptiontest.MemSink{}}, "postgres": {TxSink: subscriptiontest.NewMemTable()}, "sqlite": {TxSink: subscriptiontest.NewMemTable()}}
 				d.set(subscriptionResource("mails", 1, false, spec))
@@ -135,7 +134,7 @@ func (f *unreachableTable) Commit(ctx context.Context, lane subscription.Lane, k
 // TestLagDuringOutage checks that the lag is known while the sink that stores the checkpoint is down, even to a new
 // leader.
 func TestLagDuringOutage(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, broken := &fakeResources{}, subscriptiontest.NewMemLog(), &unreachableTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
 		d.set(subscriptionResource("mails", 1, false, postgresSpec))
 		sinks := map[string]subscription.OpenedSink{"postgres": {TxSink: broken}}
@@ -161,7 +160,7 @@ func TestLagDuringOutage(t *testing.T) {
 // TestSinkFailingBeforeFirstCommit checks that a sink that has accepted nothing yet is not mistaken for one that has lost its
 // checkpoint.
 func TestSinkFailingBeforeFirstCommit(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, full := &fakeResources{}, subscriptiontest.NewMemLog(), subscriptiontest.NewMemTable()
 		full.Reject = func(*subscription.Event) error {
 			return &subscription.Failure{Fault: subscription.FaultSink, Code: "53100"}
@@ -193,7 +192,7 @@ func (unresponsiveSink) Close() {}
 
 // TestUnresponsiveSink checks that the status reports a sink that has not responded for a long time.
 func TestUnresponsiveSink(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: unresponsiveSink{}}})
@@ -212,7 +211,7 @@ func TestUnresponsiveSink(t *testing.T) {
 
 // TestStatusIncludesSkipCommand checks that the status contains a skip command that can be pasted into a shell.
 func TestStatusIncludesSkipCommand(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: &subscriptiontest.RejectingSink{RejectKey: "Ann's"}}})
@@ -226,7 +225,7 @@ func TestStatusIncludesSkipCommand(t *testing.T) {
 
 // TestUndelivered checks that the age of parked events counts, although the position has passed them.
 func TestUndelivered(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "bad"}
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: sink}})
@@ -249,7 +248,7 @@ func TestUndelivered(t *testing.T) {
 // TestFilterErrors checks that each event on which the filter fails is counted once, however often it is read.
 func TestFilterErrors(t *testing.T) {
 	for _, lanes := range []int{1, 3} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}
 			spec := `{"topic":"orders","where":"data.total > 1","lanes":%d,"to":{"http":{"url":"http://m.example"}}}`
 			d.set(subscriptionResource("mails", 1, false, fmt.Sprintf(spec, lanes)))
@@ -285,7 +284,7 @@ func TestFilterErrors(t *testing.T) {
 
 // TestNoConsumer checks that the status reports missing consumers and slow acknowledgments.
 func TestNoConsumer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := startWithSinks(t, d, log, nil)
@@ -322,7 +321,7 @@ func TestNoConsumer(t *testing.T) {
 // TestSummaries checks that counters never decrease when a subscription is reapplied, and that the number of names is
 // limited.
 func TestSummaries(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set()
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: &subscriptiontest.MemSink{}}})
@@ -344,7 +343,7 @@ func TestSummaries(t *testing.T) {
 
 // TestAbandonedCommand checks that a command that could not start before its caller gave up is not executed later.
 func TestAbandonedCommand(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		table := &unreachableTable{MemTable: subscriptiontest.MemTable{Counts: map[string]int{}}}
 		table.unreachable.Store(true)
 		w, stop := start(t, ordersPipeline(Pipeline{TxSink: table}), subscriptiontest.NewMemLog())
@@ -378,7 +377,7 @@ func (l *fullLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, e
 // soon as there is space.
 
 func TestCheckpointOnFullDisk(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := &fullLog{MemLog: subscriptiontest.NewMemLog()}, &subscriptiontest.RejectingSink{}
 		log.Add("orders", "a", "Paid", 10)
 		log.full.Store(true)
@@ -398,7 +397,7 @@ func TestCheckpointOnFullDisk(t *testing.T) {
 
 // TestLagExcludesInternalEvents checks that internal events do not count as lag.
 func TestLagExcludesInternalEvents(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, true, sqliteSpec))
 		m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"sqlite": {TxSink: subscriptiontest.NewMemTable()}})
@@ -414,7 +413,7 @@ func TestLagExcludesInternalEvents(t *testing.T) {
 func TestStopReasonHasRemedy(t *testing.T) {
 	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
 	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + lane.ResumeHint} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 			d.set(subscriptionResource("mails", 1, false, strings.TrimSuffix(subscriptiontest.WebhookSpec, "}")+policy+"}"))
 			m, _ := startWithSinks(t, d, log, map[string]subscription.OpenedSink{"http": {Sink: funcSink(func(e *subscription.Event) error {
@@ -442,7 +441,7 @@ func TestStopReasonHasRemedy(t *testing.T) {
 // TestFailingEventOnIdleTopic checks that the status explains why an event is not parked if the topic became idle
 // during its retries.
 func TestFailingEventOnIdleTopic(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
 		d.set(subscriptionResource("mails", 1, false, subscriptiontest.WebhookSpec))
 		m := startSubscriptions(t, d, log, &subscriptiontest.RejectingSink{RejectKey: "bad"})

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestStrictOrderBatches checks that a webhook receives full batches in strict order, one at a time.
 func TestStrictOrderBatches(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, subscriptiontest.NewMemLog(), &batchLimitSink{limit: 20}
 		d.set(subscriptionResource("mails", 1, false, `{"topic":"orders","order":"strict","to":{"http":{"url":"http://mail.example","batch":20}}}`))
 		for i := range 50 {

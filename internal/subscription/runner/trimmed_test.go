@@ -11,12 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestTrimmedWhileBuffered checks that a lane stops if retention deletes events that it has read but not delivered.
 func TestTrimmedWhileBuffered(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, one := subscriptiontest.NewMemLog(), testSettings
 		one.BatchEvents, one.Mode = 1, lane.Consumers
 		for range 3 {

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var copySpec = strings.Replace(upsertSpec, `"upsert"`, `"delete":"type == 'RowDeleted'","upsert"`, 1)
@@ -57,7 +57,7 @@ func truncateCopy(t *testing.T, before subscriptiontest.Change, specs ...string)
 
 func TestTruncationStopsAtRowsWithoutEvents(t *testing.T) {
 	for _, remedy := range []string{"resume", "skip"} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			m, table := truncateCopy(t, row("shop.orders", "1"), copySpec)
 			for range 2 {
 				table.want(t, "")
@@ -102,7 +102,7 @@ func TestTruncationDoesNotStop(t *testing.T) {
 		"several subscriptions":     {first, []string{copySpec, strings.Replace(copySpec, "shop.orders", "eu", 1)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				_, table := truncateCopy(t, c.before, c.specs...)
 				table.wantSizes(t, 3)
 			})

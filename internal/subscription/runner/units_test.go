@@ -18,7 +18,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const (
@@ -135,7 +134,7 @@ func newCopy(t *testing.T, log *subscriptiontest.MemLog, spec string) (*Subscrip
 // TestBatchesEndAtCommits uses limits below the size of a commit, and an outage that is followed by a slow start.
 func TestBatchesEndAtCommits(t *testing.T) {
 	for _, noCommits := range []bool{false, true} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
 			log.NoCommits = noCommits
 			for i := range 8 {
@@ -172,7 +171,7 @@ func TestPartsAreJoined(t *testing.T) {
 	} {
 		for _, spec := range []string{upsertSpec, mirrorSpec} {
 			t.Run(name, func(t *testing.T) {
-				testkit.Bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					log := subscriptiontest.NewMemLog()
 					m, table := newCopy(t, log, spec)
 					log.Part(1, false, rows(0, 1500)...)
@@ -194,7 +193,7 @@ func TestPartsAreJoined(t *testing.T) {
 }
 
 func TestSourceStopsBetweenParts(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		_, table := newCopy(t, log, upsertSpec)
 		m, mirror := newCopy(t, log, mirrorSpec)
@@ -216,7 +215,7 @@ func TestSourceStopsBetweenParts(t *testing.T) {
 
 // TestCopiedPartMetadata checks that a lane does not wait for a transaction that no source is writing.
 func TestCopiedPartMetadata(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, copied := subscriptiontest.NewMemLog(), row("shop.orders", "1")
 		_, table := newCopy(t, log, mirrorSpec)
 		copied.Metadata = map[string]string{"transaction": "0/1", "transaction_part": "1"}
@@ -227,7 +226,7 @@ func TestCopiedPartMetadata(t *testing.T) {
 
 // TestPartsAfterTheLimitAreNotWithheld checks that only the first unit of an oversized transaction is held in memory.
 func TestPartsAfterTheLimitAreNotWithheld(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, large := subscriptiontest.NewMemLog(), strings.Repeat("x", 12<<20)
 		_, table := newCopy(t, log, upsertSpec)
 		for number := 1; number <= 3; number++ {
@@ -241,7 +240,7 @@ func TestPartsAfterTheLimitAreNotWithheld(t *testing.T) {
 
 // TestPartsBeyondTheLimit uses parts that are larger than the lane's memory budget.
 func TestPartsBeyondTheLimit(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, large := subscriptiontest.NewMemLog(), strings.Repeat("x", 5<<20)
 		for number := 1; number <= 8; number++ {
 			log.Part(number, number == 8, subscriptiontest.Change{Topic: "shop.orders", Key: "1", Typ: "Large", Data: large})
@@ -252,7 +251,7 @@ func TestPartsBeyondTheLimit(t *testing.T) {
 }
 
 func TestRowEventsHaveTableDefinition(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Transaction(row("shop.orders", "a/1"), row("shop.orders", "c/1"))
 		log.Transaction(define("shop.orders", "a/", 1), define("shop.orders", "b/", 5), row("shop.orders", "a/2"), row("shop.orders", "b"))
@@ -275,7 +274,7 @@ func TestRowEventsHaveTableDefinition(t *testing.T) {
 
 // TestTrimmedDefinitions deletes definitions that a lane has not read, both before it starts and while it is idle.
 func TestTrimmedDefinitions(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		next := func(version uint64) subscriptiontest.Change {
 			c := define("shop.orders", "", version)
@@ -302,7 +301,7 @@ func TestTrimmedDefinitions(t *testing.T) {
 }
 
 func TestOtherTopicsReadNoDefinitions(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		log.Add("shop.orders", "1", "Paid", 3)
 		_, table := newCopy(t, log, upsertSpec)

@@ -15,7 +15,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var testSettings = lane.Settings{Concurrency: 4, BatchEvents: 50, BatchBytes: 1 << 20, Attempts: 5, MinRetryDuration: time.Minute, WindowBytes: 1 << 20, WindowEvents: 1000}
@@ -59,7 +58,7 @@ func startWithSettings(t *testing.T, pipeline Pipeline, set lane.Settings, log L
 // TestTxSinkExactlyOnce checks the runtime end to end: despite worker restarts and lost responses, the table has each event
 // once.
 func TestTxSinkExactlyOnce(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, table, n := subscriptiontest.NewMemLog(), &subscriptiontest.MemTable{Counts: map[string]int{}}, 0
 		table.DropResponse = func() bool { n++; return n%3 == 0 }
 		for i := range 10 {
@@ -89,7 +88,7 @@ func TestTxSinkExactlyOnce(t *testing.T) {
 // TestSinkResumes checks that a graceful stop redelivers nothing, that an idle lane writes nothing, and that a restart
 // marks events as repeated.
 func TestSinkResumes(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, hook := subscriptiontest.NewMemLog(), &subscriptiontest.MemSink{}
 		log.Add("orders", "a", "Paid", 10)
 		_, stop := start(t, ordersPipeline(Pipeline{Sink: hook}), log)
@@ -133,7 +132,7 @@ func (s *stuckSink) Deliver(ctx context.Context, events []subscription.Event) er
 
 // TestStopWithDeliveryInFlight checks that a graceful stop redelivers only the events that were in flight.
 func TestStopWithDeliveryInFlight(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &stuckSink{}
 		log.Add("orders", "a", "Paid", 10)
 		_, stop := start(t, ordersPipeline(Pipeline{Sink: sink}), log)
@@ -165,7 +164,7 @@ func (l *failingReads) Read(ctx context.Context, spec event.ReadSpec) (event.Rea
 
 // TestIdleLaneReopensItsReader covers reads that end without a batch while nothing else wakes the worker.
 func TestIdleLaneReopensItsReader(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, table := &failingReads{MemLog: subscriptiontest.NewMemLog()}, subscriptiontest.NewMemTable()
 		log.left.Store(5)
 		log.Add("orders", "a", "Paid", 3)

@@ -4,17 +4,17 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestResultIsTheSameOnEveryNode sends requests to a node that leads one of two shards, the other one, and none.
 func TestResultIsTheSameOnEveryNode(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
 		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)

@@ -11,13 +11,12 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestHoldMessages checks that every node reports the sink's message about a parked event as a sensitive detail, and
 // only while the event exists.
 func TestHoldMessages(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*", Failure: &subscription.Failure{Fault: subscription.FaultPark, Code: "422", Message: "no customer Ada"}}
 		leader := inLanes(t, log, sink, `,"on_error":"park_event"`)
 		follower := NewServer(runner.NewSubscriptions(webhookOptions(leader.store, log, sink)), leader.store, func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {

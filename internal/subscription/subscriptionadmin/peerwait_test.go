@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -12,12 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestWaitOnFollower checks that a wait that times out reports the leader's reason, although its response takes time.
 func TestWaitOnFollower(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := subscriptiontest.NewMemLog()
 		leader := inLanes(t, log, &subscriptiontest.RejectingSink{RejectKey: "*"}, "")
 		log.Add("orders", "a", "Paid", 1)
@@ -45,7 +45,7 @@ func TestWaitOnFollower(t *testing.T) {
 }
 
 func TestRestartTimesWithFailingPeer(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := inLanes(t, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}, "")
 		for code, want := range map[errs.Code]bool{errs.Unavailable: false, errs.Unsupported: true} {
 			failing := func(context.Context, string, []byte) []peer.Result[peer.Raw] {

@@ -15,7 +15,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // newPlacementServer returns a Server for the store and topics, and a function that starts leading a shard.
@@ -55,7 +54,7 @@ func (s *Server) shards(t *testing.T, name string) (states map[uint32]string) {
 // TestLanePlacement checks that a subscription has lanes only on the shards of its topics, including a matching topic
 // that is created later. A subscription without topics is listed and idle.
 func TestLanePlacement(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1}, "paid": {2, 3}})
 		s, lead := newPlacementServer(t, store, topics)
@@ -84,7 +83,7 @@ func TestLanePlacement(t *testing.T) {
 
 // TestShardWithoutLeader checks that a leaderless shard is listed and waited for, not skipped.
 func TestShardWithoutLeader(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := newPlacementServer(t, store, topics)
@@ -112,7 +111,7 @@ func TestShardWithoutLeader(t *testing.T) {
 
 // TestUnreachableNode checks that an unreachable node matters only for shards that no other node covers.
 func TestUnreachableNode(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := newPlacementServer(t, store, topics)

@@ -21,7 +21,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // memDatabase holds tables and checkpoint rows.
@@ -160,7 +159,7 @@ func (m *memDatabase) has(t *testing.T, events int) {
 
 // TestRebuild rebuilds a table twice while events arrive, and checks that delivery continues.
 func TestRebuild(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := newRebuildServer(t)
 		log.Add("orders", "a", "Paid", 5)
 		synctest.Wait()
@@ -188,7 +187,7 @@ func TestRebuild(t *testing.T) {
 // TestRebuildAfterChange checks that a table never receives rows from an older definition, and that a canceled rebuild
 // leaves nothing behind.
 func TestRebuildAfterChange(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := newRebuildServer(t)
 		db.slow = true
 		log.Add("orders", "a", "Paid", 5)
@@ -232,7 +231,7 @@ func (r *fakeSchemaView) DataAsJSON(*eventwire.View) []byte                     
 
 // A rebuilt table must never mix rows from an older and a newer migration.
 func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		by := &fakeSchemaView{}
 		s, store, db, log := newRebuildServer(t, func(o *runner.Options) {
 			by.change = func() uint64 { _, change, _ := o.Store.Resources(""); return change }
@@ -261,7 +260,7 @@ func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
 
 // Events that are appended after WaitApplied returns must be delivered under the new definition.
 func TestWaitAppliedStopsOldWorkers(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := newRebuildServer(t)
 		log.Add("orders", "a", "Paid", 1)
 		synctest.Wait()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -13,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // slowTable is a TxSink that takes a while to close, which prolongs the replacement of its lane.
@@ -93,7 +93,7 @@ func TestCallsWhileLanesRestart(t *testing.T) {
 		for name, call := range managementCalls {
 			t.Run(cause+"/"+name, func(t *testing.T) {
 				for delay := -250 * time.Millisecond; delay <= 250*time.Millisecond; delay += 25 * time.Millisecond {
-					testkit.Bubble(t, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
 						s, store, topics := slowNode(t)
 						if change != nil {
 							time.AfterFunc(time.Minute, func() { change(store, topics) })
@@ -114,7 +114,7 @@ func TestCallsWhileLanesRestart(t *testing.T) {
 // TestCallsBackToBack makes each management call immediately after a pause and a resume.
 func TestCallsBackToBack(t *testing.T) {
 	for name, call := range managementCalls {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, _, _ := slowNode(t)
 			<-time.After(time.Minute)
 			for i, step := range []func(context.Context, *Server) error{managementCalls["pause"], managementCalls["resume"], call} {
@@ -136,7 +136,7 @@ var coversShard1 = peer.Raw{1, 1}
 // TestOneStreamOnSeveralNodes checks that a command for one stream succeeds although the leader of the subscription's
 // other shard does not know the stream.
 func TestOneStreamOnSeveralNodes(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
 		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
@@ -167,7 +167,7 @@ func TestSkipFailingIsNotRetried(t *testing.T) {
 		"the other leader is busy":         {[]peer.Result[peer.Raw]{skipped, failed(errs.Busy)}, true},
 		"the skip is unconfirmed":          {[]peer.Result[peer.Raw]{failed(errs.Unavailable), failed(errs.UnknownOutcome)}, true},
 	} {
-		testkit.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
 			topics.Set(map[string][]uint32{"orders": {1, 2}})
 			subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)

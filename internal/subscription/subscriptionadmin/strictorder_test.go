@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -17,7 +18,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // webhookOptions returns the options of a node whose webhooks deliver to sink.
@@ -84,7 +84,7 @@ func TestErrorPoliciesInStrictOrder(t *testing.T) {
 		`,"retry":{"attempts":6,"every":"5s"}`:                         {state: subscription.Retrying, tries: 13},
 	} {
 		t.Run(policy, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				bad, next, other := keyIn(1), keyIn(1)+"0", keyIn(2)
 				for subscription.LaneOf([]byte(next), 4) != 1 {
 					next += "0"
@@ -117,7 +117,7 @@ func TestErrorPoliciesInStrictOrder(t *testing.T) {
 
 // TestFailedReplayInStrictOrder checks that an event whose replay fails is parked again and blocks nothing.
 func TestFailedReplayInStrictOrder(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: keyIn(1)}
 		s := inLanes(t, log, sink, `,"on_error":"park_event","retry":{"attempts":1,"every":"5s"}`)
 		log.Add("orders", keyIn(1), "Paid", 1)
@@ -136,7 +136,7 @@ func TestFailedReplayInStrictOrder(t *testing.T) {
 
 // TestOneLane pauses, resumes, restarts and skips in one lane while the others continue.
 func TestOneLane(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		s := inLanes(t, log, sink, "")
 		one, other, number := keyIn(1), keyIn(2), uint32(1)
@@ -175,7 +175,7 @@ func TestOneLane(t *testing.T) {
 
 // TestSkipFailing checks that a skip affects only the failing event, even during a retry.
 func TestSkipFailing(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: keyIn(1)}
 		s := inLanes(t, log, sink, "")
 		skip := func(lane uint32) errs.Code {
@@ -216,7 +216,7 @@ func (h *hangingSink) Deliver(ctx context.Context, events []subscription.Event) 
 
 // TestSkipUnresponsive checks that an event can be skipped while the sink is not responding to it.
 func TestSkipUnresponsive(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink, lane := subscriptiontest.NewMemLog(), &hangingSink{hung: make(chan struct{})}, uint32(1)
 		s := inLanes(t, log, sink, "")
 		log.Add("orders", keyIn(1), "Paid", 2)
@@ -234,7 +234,7 @@ func TestSkipUnresponsive(t *testing.T) {
 
 // TestPolicySuspended checks that a suspended error policy does not apply until the subscription is resumed with it.
 func TestPolicySuspended(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink, no, yes := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{RejectKey: "*"}, false, true
 		s := inLanes(t, log, sink, `,"on_error":"stop","retry":{"attempts":1,"every":"5s"}`)
 		for _, q := range []*gestav1.PauseSubscriptionRequest{{Paused: true, WithPolicy: &no}, {}} {
@@ -260,7 +260,7 @@ func TestPolicySuspended(t *testing.T) {
 
 // TestDisabled checks that a disabled subscription delivers nothing and cannot be resumed.
 func TestDisabled(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}
 		s := inLanes(t, log, sink, `,"disabled":true`)
 		log.Add("orders", keyIn(1), "Paid", 1)
@@ -301,7 +301,7 @@ func (r *watchedReader) Next(ctx context.Context) (event.Batch, error) {
 
 // TestIdleLanesPerformNoIO checks that lanes without events neither read nor write.
 func TestIdleLanesPerformNoIO(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, sink := &watchedLog{MemLog: subscriptiontest.NewMemLog()}, &subscriptiontest.RejectingSink{}
 		inLanes(t, log, sink, "")
 		log.Add("orders", keyIn(1), "Paid", 3)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -25,7 +26,7 @@ func script(t *testing.T, do func(*simulation)) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
-	testkit.Bubble(t, func(*testing.T) {
+	synctest.Test(t, func(*testing.T) {
 		w := newSimulation(Config{Seed: 1, Trace: &trace})
 		w.net.NoPacketLoss = true
 		w.bootstrap()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/test/testkit"
@@ -73,7 +74,7 @@ func runSeed(t *testing.T, seed uint64, test string) (stats Stats) {
 	var trace bytes.Buffer
 	var err error
 	cfg := Config{Seed: seed, Duration: *faultDuration, Bank: test == "TestBank", Ledger: test == "TestLedger", Trace: &trace}
-	testkit.Bubble(t, func(*testing.T) { stats, err = Run(cfg) })
+	synctest.Test(t, func(*testing.T) { stats, err = Run(cfg) })
 	if err == nil {
 		return stats
 	}

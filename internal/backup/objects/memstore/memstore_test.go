@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/backup/objects/objectstest"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestConformance(t *testing.T) {
@@ -17,7 +17,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestFaults(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, test := range []struct {
 			fault  memstore.Fault
 			err    error

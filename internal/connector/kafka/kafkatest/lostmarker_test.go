@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/connector/kafka"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // script drives the producers of one ID. Each topic has one partition, and the topic "full" rejects all records.
@@ -27,7 +27,7 @@ type script struct {
 func runScript(t *testing.T, name string, steps func(s *script)) {
 	t.Run(name, func(t *testing.T) {
 		for _, legacy := range []bool{false, true} {
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := &script{Simulation: NewSimulation(1, map[string]int32{"a": 1, "b": 1, "full": 1}), t: t}
 				defer s.Stop()
 				s.LegacyProtocol, s.Rejects = legacy, map[kafka.Partition]error{{Topic: "full"}: kerr.MessageTooLarge}

@@ -80,7 +80,7 @@ func (c *copier) cursor(ctx context.Context, mark kafka.Mark) (at int, err error
 
 // simulate lets copiers take over from each other, and returns the values that readers finally see.
 func simulate(t *testing.T, seed uint64, old bool, logf func(string, ...any)) (seen string) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := NewSimulation(seed, map[string]int32{"target": 1, "cursors": 1})
 		defer w.Stop()
 		w.LegacyProtocol, w.Logf = old, logf

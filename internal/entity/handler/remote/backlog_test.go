@@ -11,7 +11,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // sentFrames is a Stream that queues the frames sent to it.
@@ -30,7 +29,7 @@ func (s sentFrames) Send(frame *[]byte) error {
 }
 
 func TestTasksAreMergedWhileTheHandlerHasABacklog(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		stream := sentFrames{frames: make(chan []byte, 8)}
 		p := &process{stream: stream, wake: make(chan struct{}, 1)}
 		go func() { _ = p.sendLoop(nil, nil) }() // returns after End

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/connector/kafka"
@@ -85,7 +86,7 @@ func TestLostEndMarker(t *testing.T) {
 
 // TestLostEndMarkerInEarlierTopic verifies that a lane with computed topics also ends a transaction that is not its last.
 func TestLostEndMarkerInEarlierTopic(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		declared := (&testBroker{t: t, address: "nowhere:1"}).subscription(`topic: "{key}"`)
 		w := kafkatest.NewSimulation(1, map[string]int32{"a": 1, "b": 1, declared.To.Kafka.Cursors: partitions})
 		defer w.Stop()

@@ -171,7 +171,7 @@ func TestSimulation(t *testing.T) {
 	}{{false, "target"}, {true, "target"}, {false, `"{'target'}"`}} {
 		for i := range uint64(count) {
 			name := fmt.Sprintf("old brokers %t, topic %s, seed %d", kind.old, kind.topic, first+i)
-			testkit.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := &simulation{kafkatest.NewSimulation(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
 				defer w.Stop()
 				if w.LegacyProtocol = kind.old; *seed != 0 {
