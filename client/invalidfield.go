@@ -2,11 +2,14 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/api/jsondata"
 )
 
 // maxInvalidFieldDepth limits the search for an invalid field, which decodes the data once more for each level.
@@ -17,18 +20,28 @@ const maxInvalidFieldDepth = 32
 // The path consists of the declared names of struct fields, so it is data.items.qty for {"Items": [{}, {"qty": "x"}]}.
 // It cannot be taken from err. Since Go 1.27, that would be Items.1.qty, or only qty if an item has an UnmarshalJSON method.
 func invalidField(t reflect.Type, data []byte, err error) string {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return "data"
+	}
+	data = jsondata.Value(data)
 	names := []string{"data"}
-	for depth := 0; isTypeError(err) && depth < maxInvalidFieldDepth; depth++ {
+	var custom []string // the path of the innermost type that has its own unmarshaler
+	var lastKey string
+	for range maxInvalidFieldDepth {
 		if t.Kind() == reflect.Pointer {
 			t = t.Elem()
 			continue
+		}
+		if jsonTypeOf(t).unmarshals {
+			custom = names
 		}
 		var key string
 		if key, data = firstInvalidPart(t, data); data == nil {
 			break
 		}
 		if t.Kind() != reflect.Struct {
-			t = t.Elem()
+			t, lastKey = t.Elem(), cmp.Or(key, lastKey)
 			continue
 		}
 		field, found := memberFor(t, key)
@@ -36,10 +49,16 @@ func invalidField(t reflect.Type, data []byte, err error) string {
 			break
 		}
 		names = append(names, declaredPath(t, field)...)
-		t = field.Type
+		t, lastKey = field.Type, key
+	}
+	// An unmarshaler's JSON can differ from its struct, as with an Optional[T]. Only err knows the path within it.
+	if custom != nil && wrong.Field != "" && !strings.Contains("."+wrong.Field+".", "."+lastKey+".") {
+		names = slices.Concat(custom, slices.DeleteFunc(strings.Split(wrong.Field, "."), isIndex))
 	}
 	return strings.Join(names, ".")
 }
+
+func isIndex(name string) bool { return strings.Trim(name, "0123456789") == "" }
 
 func isTypeError(err error) bool {
 	_, is := errors.AsType[*json.UnmarshalTypeError](err)

@@ -6,10 +6,18 @@ import (
 )
 
 type (
-	// namedStatus and aliasedPrice have the usual forms of UnmarshalJSON.
+	// These types have the usual forms of UnmarshalJSON.
 	namedStatus  int
 	aliasedPrice struct {
-		Amount int `json:"amount"`
+		Amount int            `json:"amount"`
+		Status namedStatus    `json:"status"`
+		Rates  map[string]int `json:"rates"`
+	}
+	wrappedValue[T any] struct{ Value T }
+	taggedPayment       struct {
+		Kind string `json:"kind"`
+		Ref  any    `json:"ref"`
+		Days int    `json:"days"`
 	}
 )
 
@@ -17,6 +25,21 @@ func (*namedStatus) UnmarshalJSON(data []byte) error { return json.Unmarshal(dat
 
 func (p *aliasedPrice) UnmarshalJSON(data []byte) error {
 	type plain aliasedPrice
+	return json.Unmarshal(data, (*plain)(p))
+}
+
+func (w *wrappedValue[T]) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &w.Value) }
+
+func (w wrappedValue[T]) MarshalJSON() ([]byte, error) { return json.Marshal(w.Value) }
+
+// UnmarshalJSON expects a number in ref, or a string if the kind is iban.
+func (p *taggedPayment) UnmarshalJSON(data []byte) error {
+	type plain taggedPayment
+	_ = json.Unmarshal(data, (*plain)(p))
+	p.Ref = new(int)
+	if p.Kind == "iban" {
+		p.Ref = new(string)
+	}
 	return json.Unmarshal(data, (*plain)(p))
 }
 
@@ -41,6 +64,10 @@ func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
 		Upper  int               `json:"E"`
 		Status namedStatus       `json:"status"`
 		Price  aliasedPrice      `json:"price"`
+
+		Gift    wrappedValue[line]   `json:"gift"`
+		Extras  wrappedValue[[]line] `json:"extras"`
+		Payment taggedPayment        `json:"payment"`
 	}
 	kind := &Entity[int, any, any]{
 		Kind:     "order",
@@ -67,6 +94,14 @@ func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
 		`{"items":[["x"]]}`:                 "data.items",
 		`{"items":`:                         "data",
 		`[]`:                                "data",
+
+		`{"price":{"status":1}}`:                            "data.price.status",
+		`{"price":{"rates":{"eur":"x"}}}`:                   "data.price.rates",
+		`{"gift":{"qty":"x"}}`:                              "data.gift.qty",
+		`{"gift":1}`:                                        "data.gift",
+		`{"extras":[{},{"qty":"x"}]}`:                       "data.extras.qty",
+		`{"payment":{"kind":"iban","ref":"DE","days":"x"}}`: "data.payment.days",
+		"\uFEFF" + `{"note":1}`:                             "data.Note",
 	} {
 		_, err := kind.ReadCommand("Place", Payload{Data: []byte(data)})
 		if r := RejectionOf(err); r == nil || r.Details["field"] != want {
