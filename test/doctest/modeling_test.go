@@ -12,7 +12,7 @@ func TestModelingCode(t *testing.T) {
 		"docs/guides/recurring-jobs.md", "docs/guides/send-email.md")
 	guides = append(guides, modelingParts(t)...)
 	checkSnippets(t, guides, "python", "examples/python/modeling/*.py", "examples/python/modeling/tests/*.py")
-	checkSnippets(t, guides, "yaml", "examples/python/modeling/resources.yaml")
+	checkSnippets(t, guides, "yaml", "examples/python/modeling/resources.yaml", "examples/python/modeling/tests/test_cutover.py")
 }
 
 // TestModelingIndex checks that the first page of the guide to modeling lists every question.

@@ -7,6 +7,7 @@ from gestadb import Entity
 
 from .approvals import approvals
 from .cards import cards
+from .contacts import contacts, drafts
 from .customers import customers
 from .documents import documents
 from .employees import employees
@@ -19,6 +20,7 @@ from .logins import logins
 from .offers import offers
 from .orders import orders
 from .parcels import parcels
+from .payers import payers
 from .periods import periods
 from .products import products
 from .projects import projects, tasks
@@ -31,8 +33,10 @@ RESOURCES = Path(__file__).with_name("resources.yaml")
 KINDS: list[Entity[Any, Any, Any]] = [
     approvals,
     cards,
+    contacts,
     customers,
     documents,
+    drafts,
     employees,
     expenses,
     exports,
@@ -43,6 +47,7 @@ KINDS: list[Entity[Any, Any, Any]] = [
     offers,
     orders,
     parcels,
+    payers,
     periods,
     products,
     projects,

@@ -30,6 +30,12 @@ types: [Registered]
 where: '!has(metadata.imported)'
 retry: {attempts: 1000, every: 1m}
 ---
+kind: unique
+name: bank-account
+topic: payer
+where: state.account != null
+value: state.account.digest
+---
 # Products and orders
 kind: view
 name: products
@@ -66,6 +72,11 @@ topic: order
 types: [Paid]
 concurrency: 10   # for all processes together
 retry: {attempts: 1000, every: 1m}
+---
+kind: subscription
+name: crm
+topics: [customer, order]
+order: strict
 ---
 kind: source
 name: sales

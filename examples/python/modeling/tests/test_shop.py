@@ -21,10 +21,11 @@ from ..customers import (
     profile_updates,
     register,
 )
-from ..identifiers import add_address
+from ..identifiers import Claim, add_address, identifiers
 from ..invoices import Issue, series
 from ..orders import Place, RecordPayment, check_out, collect_payment, effects_of, orders, paid_orders, quote
 from ..products import Restock, SetPrice, Taken, products, restock_all, seed, set_image, take_one, what_if
+from ..tickets import PARTS, take_ticket
 from .application import TIMEOUT, ApplicationTest
 
 
@@ -51,6 +52,26 @@ class ProductTest(ApplicationTest):
         refusals = ["out_of_stock: there is not enough stock"] * 5
         self.assertEqual(sorted(answers), ["0 left", "1 left", "2 left", *refusals])
         self.assertEqual(self.types("product", "tea")[2:], ["Taken", "Taken", "Taken", "SoldOut"])
+
+    def test_divided_stock_is_sold_completely(self) -> None:
+        for part in range(PARTS):
+            self.add_product(f"gig:{part}", "50", stock=2)
+        with self.fails("price_changed"):
+            take_ticket(self.db, "gig", Decimal(40))
+        with ThreadPoolExecutor(8) as pool:
+            sold = sum(pool.map(lambda _: take_ticket(self.db, "gig", Decimal(50)), range(3 * PARTS)))
+        self.assertEqual(sold, 2 * PARTS)
+
+    def test_a_query_sees_the_previous_write(self) -> None:
+        db = self.db
+        db.execute(products, "tea", Restock(10))
+        assert db.query("select stock from products where key = 'tea'") == [{"stock": 10}]
+
+    def test_sums_of_money_are_exact(self) -> None:
+        db = self.db
+        db.execute(products, "tea", SetPrice(Decimal("0.10")))
+        db.execute(products, "jam", SetPrice(Decimal("0.20")))
+        assert db.query("select sum(price) as total from products") == [{"total": Decimal("0.30")}]
 
     def test_types_are_checked_before_decide(self) -> None:
         self.add_product("tea", "2", stock=3)
@@ -131,6 +152,17 @@ class OrderTest(ApplicationTest):
         rows = self.db.query("select status, orders, amount from orders_by_status")
         self.assertEqual(rows, [{"status": "paid", "orders": 2, "amount": Decimal("23.80")}])
 
+    def test_a_strict_subscription_orders_two_topics(self) -> None:
+        written: list[str] = []
+        for number in range(10):
+            customer = register(self.db, "Ann", f"{number}@example.com")
+            self.add_paid_order(f"o-{number}", customer)
+            written += [customer, f"o-{number}", f"o-{number}"]
+        received: list[str] = []
+        self.db.consume("crm", lambda event: received.append(event.key))
+        self.db.wait_for_subscription("crm")
+        self.assertEqual(received, written)
+
     def test_other_services_get_their_own_events(self) -> None:
         self.add_paid_order("o-1", "c-1")
         sql = "select type, data from events where topic = 'sales'"
@@ -167,6 +199,14 @@ class CustomerTest(ApplicationTest):
         self.db.erase_owner("customer", "ann")
         self.wait_until(lambda: self.db.owner_erasure("customer", "ann").state != "requested")
         add_address(self.db, "bob", "work@example.com")
+
+    def test_an_address_is_erased_without_its_customer(self) -> None:
+        db = self.db
+        customer, address = register(db, "Ann", "ann@example.com"), "a-1"
+        db.execute(identifiers, address, Claim(customer, "work@example.com"))
+        db.erase(identifiers, address)  # the customer remains
+        self.wait_until(lambda: self.types("identifier", address) == ["gesta.deleted"])
+        self.assertEqual(db.state(customers, customer).state.name, "Ann")
 
     def test_a_search_finds_a_word_of_a_name(self) -> None:
         ann = register(self.db, "Ann Miller", "ann@example.com")
