@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-const openAPIGenerator = "org.openapitools:openapi-generator-cli:7.29.0"
+const openAPIGenerator = "org.openapitools:openapi-generator-cli:7.27.0"
 
 // TestGeneratedJavaClient generates clients from a node's OpenAPI description, and uses them on that node.
 func TestGeneratedJavaClient(t *testing.T) {
