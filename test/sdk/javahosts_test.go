@@ -29,7 +29,7 @@ type javaHost struct {
 var javaHosts = []javaHost{
 	{name: "boot 3", boot: "3.5.16"},
 	{name: "boot 3 with the oldest grpc", boot: "3.5.16", grpc: oldestGRPC},
-	{name: "boot 3 with its own netty", boot: "3.5.16", grpc: "1.86.0", ownNetty: true},
+	{name: "boot 3 with its own netty", boot: "3.5.16", grpc: "1.85.1", ownNetty: true}, // 1.86 fails on Boot 3's Netty
 	{name: "boot 4", boot: "4.2.1"},
 }
 
