@@ -351,7 +351,10 @@ func FuzzDecodeAppendRequest(f *testing.F) {
 		}
 		f.Add(b)
 	}
-	lim := testLimits()
+	// An event with two IDs, of which the first or the last is not UTF-8.
+	f.Add([]byte("\n\x0e\n\x01t\"\x09\n\x01\xff\n\x01e\x12\x01T"))
+	f.Add([]byte("\n\x0e\n\x01t\"\x09\n\x01e\n\x01\xff\x12\x01T"))
+	lim, lenient := testLimits(), withoutUTF8Check(f, new(gestav1.AppendRequest))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := DecodeAppendRequest(b, lim, counter())
 		if err != nil {
@@ -361,7 +364,7 @@ func FuzzDecodeAppendRequest(f *testing.F) {
 			return
 		}
 		var m gestav1.AppendRequest
-		if err := proto.Unmarshal(b, &m); err != nil {
+		if err := unmarshalLastValues(b, lenient, &m); err != nil {
 			t.Fatalf("accepted what the generated code refuses: %v", err)
 		}
 		mustEqual(t, c, &m)
