@@ -64,6 +64,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		SinkWarnings:             find.SinkWarnings,
 		MayRestoreUnknownStreams: find.MayRestoreUnknownStreams, BackupsWithOldTimelines: find.BackupsWithOldTimelines,
 		Repositories:     find.Repositories,
+		HasForked:        find.HasForked,
 		StoreCheckpoints: find.StoreCheckpoints,
 		Reimports:        n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
 		RequireFeatureLevel: func(ctx context.Context) error {

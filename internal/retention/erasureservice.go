@@ -62,6 +62,8 @@ type ErasureOptions struct {
 	Backups func(ctx context.Context) []receipt.Backup
 	// Repositories returns the location of each retained version of a backup, most recently used first. It may be nil.
 	Repositories func() []event.ErasureRepository
+	// HasForked reports whether any shard has been restored or recovered. It may be nil.
+	HasForked func() bool
 	// StalledBackups returns only the backups that are not uploading, without their timelines. It may be nil.
 	StalledBackups func(ctx context.Context) []receipt.Backup
 	// MayRestoreUnknownStreams reports whether a backup may have streams of which their shards have no trace. It may be nil.

@@ -29,6 +29,7 @@ func (s *Erasures) collectCluster(ctx context.Context, all []receipt.Record) (c 
 	c.RemovedNodes = s.o.Removed()
 	c.Now = s.r.o.Clock.Now()
 	c.Repositories = s.repositories()
+	c.HasForked = s.o.HasForked != nil && s.o.HasForked()
 	c.ViewNodes = map[string][]string{}
 	for i := range all {
 		if topic := all[i].Topic; s.o.ViewNodes != nil && c.ViewNodes[topic] == nil {

@@ -41,12 +41,12 @@ func (f *Finder) BackupCopies(ctx context.Context) (all []receipt.Backup) {
 // topic on other shards than its successor's.
 func (f *Finder) MayRestoreUnknownStreams() bool {
 	backups, _, _ := f.meta.Resources(resource.KindBackup)
-	return f.hasForked() || len(backups) > 0 && len(f.meta.Shards()) > 1
+	return f.HasForked() || len(backups) > 0 && len(f.meta.Shards()) > 1
 }
 
 // BackupsWithOldTimelines names the backups that may have events that a restore or a recovery has discarded.
 func (f *Finder) BackupsWithOldTimelines(ctx context.Context) (names []string) {
-	if !f.hasForked() {
+	if !f.HasForked() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timelinesTimeout)
@@ -61,8 +61,8 @@ func (f *Finder) BackupsWithOldTimelines(ctx context.Context) (names []string) {
 	return names
 }
 
-// hasForked reports whether any shard has been restored or recovered.
-func (f *Finder) hasForked() bool {
+// HasForked reports whether any shard has been restored or recovered.
+func (f *Finder) HasForked() bool {
 	return slices.ContainsFunc(f.meta.Shards(), func(s meta.Shard) bool { return len(s.Forks) > 0 })
 }
 

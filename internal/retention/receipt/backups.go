@@ -41,13 +41,13 @@ const rewriteMargin = time.Hour
 // backupHolders returns the parts of all backups that may contain the erased events.
 func (c *Cluster) backupHolders(f *Record) (all []Holder) {
 	for i := range c.Backups {
-		all = append(all, c.Backups[i].holders(&f.Erasure, c.Now)...)
+		all = append(all, c.Backups[i].holders(&f.Erasure, c.oldCopiesSince(&f.Erasure), c.Now)...)
 	}
 	return all
 }
 
-// holders returns the parts of the backup that may contain an erasure's events.
-func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
+// holders returns the parts of the backup that may contain an erasure's events. oldSince is from oldCopiesSince.
+func (b *Backup) holders(e *event.Erasure, oldSince, now time.Time) (all []Holder) {
 	add := func(format string, args ...any) {
 		all = append(all, NewHolder(HolderBackup, b.Name, fmt.Sprintf(format, args...)))
 	}
@@ -67,7 +67,7 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		if !t.Current {
 			// An old timeline never expires. One without ranges or points is incomplete or cannot be read. It overlaps
 			// no period, but that does not show that it is clean.
-			if len(t.Ranges)+len(t.Points) == 0 || overlaps(t.Ranges, since, until) || len(pointsIn(t.Points, since, until)) > 0 {
+			if len(t.Ranges)+len(t.Points) == 0 || overlaps(t.Ranges, oldSince, until) || len(pointsIn(t.Points, oldSince, until)) > 0 {
 				add("the old timeline %s may contain the events until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
 			}
 			continue
@@ -105,6 +105,15 @@ func CopiesSince(e *event.Erasure) time.Time {
 		return time.Time{}
 	}
 	return e.Since
+}
+
+// oldCopiesSince is like CopiesSince, for old timelines and former repositories. They can have events that a restore or
+// a recovery has discarded. If a key was written on day 1, discarded on day 2 and written again on day 3, Since is day 3.
+func (c *Cluster) oldCopiesSince(e *event.Erasure) time.Time {
+	if c.HasForked {
+		return time.Time{}
+	}
+	return CopiesSince(e)
 }
 
 // overlaps reports whether any of the periods has a time in [from, to].

@@ -125,7 +125,9 @@ func old(id string, from, to int) Timeline {
 
 func paused(f *Facts) { f.Cluster.Backups[0].Stalled = "paused" }
 
-func forked(on int) func(*Facts) { return func(f *Facts) { f.Cluster.Backups[0].Forked = day(on) } }
+func forked(on int) func(*Facts) {
+	return func(f *Facts) { f.Cluster.HasForked, f.Cluster.Backups[0].Forked = true, day(on) }
+}
 
 func location(until time.Time) event.ErasureRepository {
 	return event.ErasureRepository{Backup: "b", Location: "/backups", Until: until}

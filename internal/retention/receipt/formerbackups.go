@@ -32,7 +32,7 @@ func (c *Cluster) formerRepositories(e *event.Erasure) (all []Holder) {
 		inUse := r.Until.IsZero() && slices.Contains(c.Repositories, r)
 		// A repository that was left on day 2 cannot have a stream that began on day 3. One that was left a second
 		// before the first event can, because the backup may not have noticed the change yet.
-		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(CopiesSince(e))
+		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(c.oldCopiesSince(e))
 		if !inUse && !predates {
 			all = append(all, NewHolder(HolderBackup, r.Backup, formerReason(r)))
 		}

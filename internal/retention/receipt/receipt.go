@@ -52,6 +52,8 @@ type Cluster struct {
 	Backups      []Backup
 	// Repositories has the location of each retained version of a backup.
 	Repositories []event.ErasureRepository
+	// HasForked is set if a shard has been restored or recovered.
+	HasForked bool
 }
 
 // Of returns the receipt of a recorded erasure.
