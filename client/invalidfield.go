@@ -18,7 +18,7 @@ const maxInvalidFieldDepth = 32
 // invalidField returns the detail "field" for a command of type t whose data could not be decoded.
 //
 // The path consists of the declared names of struct fields, so it is data.items.qty for {"Items": [{}, {"qty": "x"}]}.
-// It cannot be taken from err. Since Go 1.27, that would be Items.1.qty, or only qty if an item has an UnmarshalJSON method.
+// err does not suffice. Since Go 1.27, its path is Items.1.qty, or only qty if an item has an UnmarshalJSON method.
 func invalidField(t reflect.Type, data []byte, err error) string {
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	if !ok {
@@ -51,7 +51,8 @@ func invalidField(t reflect.Type, data []byte, err error) string {
 		names = append(names, declaredPath(t, field)...)
 		t, lastKey = field.Type, key
 	}
-	// An unmarshaler's JSON can differ from its struct, as with an Optional[T]. Only err knows the path within it.
+	// An unmarshaler's JSON can differ from its struct. For example, if gift is an Optional[T], the search in
+	// {"gift": {"qty": "x"}} stops at gift, while err names qty. The path is then data.gift.qty.
 	if custom != nil && wrong.Field != "" && !strings.Contains("."+wrong.Field+".", "."+lastKey+".") {
 		names = slices.Concat(custom, slices.DeleteFunc(strings.Split(wrong.Field, "."), isIndex))
 	}
