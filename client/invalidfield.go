@@ -53,8 +53,9 @@ func invalidField(t reflect.Type, data []byte, err error) string {
 	}
 	// An unmarshaler's JSON can differ from its struct. For example, if gift is an Optional[T], the search in
 	// {"gift": {"qty": "x"}} stops at gift, while err names qty. The path is then data.gift.qty.
-	if custom != nil && wrong.Field != "" && !strings.Contains("."+wrong.Field+".", "."+lastKey+".") {
-		names = slices.Concat(custom, slices.DeleteFunc(strings.Split(wrong.Field, "."), isIndex))
+	reported := strings.NewReplacer("~1", "/", "~0", "~").Replace(wrong.Field) // err escapes keys as a JSON pointer does
+	if custom != nil && reported != "" && !strings.Contains("."+reported+".", "."+lastKey+".") {
+		names = slices.Concat(custom, slices.DeleteFunc(strings.Split(reported, "."), isIndex))
 	}
 	return strings.Join(names, ".")
 }

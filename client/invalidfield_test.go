@@ -46,6 +46,7 @@ func (p *taggedPayment) UnmarshalJSON(data []byte) error {
 // The expected paths are those of a program that was built with Go 1.26.
 func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
 	type line struct {
+		Weight   int `json:"kg/m"`
 		Quantity int `json:"qty"`
 	}
 	type Audit struct {
@@ -98,6 +99,8 @@ func TestInvalidFieldNamesOnlyStructFields(t *testing.T) {
 		`{"price":{"status":1}}`:                            "data.price.status",
 		`{"price":{"rates":{"eur":"x"}}}`:                   "data.price.rates",
 		`{"gift":{"qty":"x"}}`:                              "data.gift.qty",
+		`{"price":{"rates":{"eur/usd":"x"}}}`:               "data.price.rates",
+		`{"gift":{"kg/m":"x"}}`:                             "data.gift.kg/m",
 		`{"gift":1}`:                                        "data.gift",
 		`{"extras":[{},{"qty":"x"}]}`:                       "data.extras.qty",
 		`{"payment":{"kind":"iban","ref":"DE","days":"x"}}`: "data.payment.days",
