@@ -33,6 +33,8 @@ import (
 const (
 	// writeTimeout is how long a record may wait for its shard. It covers an election.
 	writeTimeout = 10 * time.Second
+	// busyDelay is the pause before a record is sent again to a shard that is throttling writes.
+	busyDelay = 100 * time.Millisecond
 	// optionalTimeout limits each wait after which an operation continues regardless.
 	optionalTimeout = time.Second
 	// gapDuration is how long a gap is reported.
@@ -46,7 +48,7 @@ type Options struct {
 	Refresh func(ctx context.Context) error
 	// Resource returns a stored resource.
 	Resource func(kind, name string) (resource.Resource, bool)
-	// Submit routes commits to their shards, and retries them until their deadlines.
+	// Submit routes commits to their shards, and retries them until their deadlines, unless a shard is busy.
 	Submit func(calls []*event.Call)
 	// EventBytes is the limit for an event's data.
 	EventBytes int
@@ -192,12 +194,24 @@ func (l *Log) submitOrReport(topic string, r record) <-chan error {
 func (l *Log) submit(topic string, r record, done func(error)) {
 	r.Node = l.o.Node
 	now := l.o.Clock.Now()
-	commit := event.NewSystem(topic, r.attempt, event.Expect{}, &event.Event{
-		ID: r.attempt + "/" + r.eventType, Type: r.eventType, Time: now,
-		ContentType: jsondata.TypeJSON, Data: r.encode(l.o.EventBytes),
-	}, nil)
-	commit.Caller = event.Caller{Subject: r.Subject, Via: event.ViaAudit}
-	l.o.Submit([]*event.Call{{Commit: commit, Deadline: now.Add(writeTimeout), Done: func(c *event.Call) { done(c.Err) }}})
+	deadline := now.Add(writeTimeout)
+	var send func()
+	finish := func(c *event.Call) {
+		if errs.CodeOf(c.Err) == errs.Busy && l.o.Clock.Now().Add(busyDelay).Before(deadline) {
+			time.AfterFunc(busyDelay, send)
+			return
+		}
+		done(c.Err)
+	}
+	send = func() {
+		commit := event.NewSystem(topic, r.attempt, event.Expect{}, &event.Event{
+			ID: r.attempt + "/" + r.eventType, Type: r.eventType, Time: now,
+			ContentType: jsondata.TypeJSON, Data: r.encode(l.o.EventBytes),
+		}, nil)
+		commit.Caller = event.Caller{Subject: r.Subject, Via: event.ViaAudit}
+		l.o.Submit([]*event.Call{{Commit: commit, Deadline: deadline, Done: finish}})
+	}
+	send()
 }
 
 // await returns the result of a write, or an error if that takes too long.
