@@ -224,8 +224,9 @@ var changes = []operation{
 		run:     func(s *system, _ args) { s.deploy() },
 	},
 	{
-		name:    "adopt-start", // randomScenario adds it to two thirds of the seeds
-		allowed: func(m *model.Model, _ args) bool { return !m.Config.Started },
+		// randomScenario adds it to two thirds of the seeds. During a rollout, Start refuses each build because of the other's view.
+		name:    "adopt-start",
+		allowed: func(m *model.Model, _ args) bool { return !m.Config.Started && len(m.Config.Builds) == 1 },
 		expect:  func(m *model.Model, _ args) { m.Config.Started = true },
 		run:     func(s *system, _ args) { s.adoptStart() },
 	},

@@ -46,14 +46,13 @@ func (s *system) startBuild(build int) runningBuild {
 	return runningBuild{stop: stop, readers: readers, customersView: "customers"}
 }
 
-// adoptStart replaces each running build with one that uses client.Start, and deletes its plain view.
+// adoptStart replaces the running build with one that uses client.Start, and deletes its plain view.
 func (s *system) adoptStart() {
-	for _, build := range s.model.Config.Builds {
-		started := s.startBuild(build)
-		s.must(s.admin.DeleteResource(s.t.Context(), "view", customersViewName(build)))
-		s.retire(build)
-		s.builds[build] = started
-	}
+	build := s.model.Config.Builds[0]
+	started := s.startBuild(build)
+	s.must(s.admin.DeleteResource(s.t.Context(), "view", customersViewName(build)))
+	s.retire(build)
+	s.builds[build] = started
 	s.applied = s.resources()
 	s.awaitRecovery()
 }
