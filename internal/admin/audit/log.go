@@ -8,7 +8,8 @@
 //   - On a node that knows the audit resource, no operation starts before its Requested event is durable, unless it is
 //     essential. A crash at any point therefore leaves either no effect, or a record.
 //   - A stream without a second event means that the outcome is unknown.
-//   - Any other record that cannot be stored goes to the node's log, and raises the problem audit_gap.
+//   - Any other record that cannot be stored goes to the node's log, and raises the problem audit_gap, unless
+//     the node stops while the record waits for its shard.
 //   - A record has only the fields that calls.go lists, and the definitions of access rules.
 package audit
 
@@ -142,7 +143,9 @@ func (l *Log) recordRequest(ctx context.Context, topic string, r record, essenti
 		timeout = optionalTimeout
 	}
 	stored := make(chan error, 1)
-	l.submit(topic, r, func(err error) { stored <- err })
+	ctx, stopRetries := context.WithCancel(ctx)
+	defer stopRetries() // a later retry could store the request after the outcome
+	l.submit(ctx, topic, r, func(err error) { stored <- err })
 	err := await(ctx, stored, timeout)
 	switch {
 	case err == nil:
@@ -181,7 +184,7 @@ func (l *Log) Denied(d authz.Denial) {
 // submitOrReport submits a record, and reports a gap if it is not stored. The channel receives the result.
 func (l *Log) submitOrReport(topic string, r record) <-chan error {
 	stored := make(chan error, 1)
-	l.submit(topic, r, func(err error) {
+	l.submit(context.Background(), topic, r, func(err error) {
 		if err != nil {
 			l.reportGap(r, err)
 		}
@@ -190,18 +193,24 @@ func (l *Log) submitOrReport(topic string, r record) <-chan error {
 	return stored
 }
 
-// submit starts to append a record. It calls done once, which must not block.
-func (l *Log) submit(topic string, r record, done func(error)) {
+// submit starts to append a record, and retries a busy shard until ctx ends. It calls done once, which must not block.
+func (l *Log) submit(ctx context.Context, topic string, r record, done func(error)) {
 	r.Node = l.o.Node
 	now := l.o.Clock.Now()
 	deadline := now.Add(writeTimeout)
 	var send func()
 	finish := func(c *event.Call) {
-		if errs.CodeOf(c.Err) == errs.Busy && l.o.Clock.Now().Add(busyDelay).Before(deadline) {
-			time.AfterFunc(busyDelay, send)
+		if errs.CodeOf(c.Err) != errs.Busy || !l.o.Clock.Now().Add(busyDelay).Before(deadline) {
+			done(c.Err)
 			return
 		}
-		done(c.Err)
+		time.AfterFunc(busyDelay, func() {
+			if ctx.Err() != nil {
+				done(c.Err)
+				return
+			}
+			send()
+		})
 	}
 	send = func() {
 		commit := event.NewSystem(topic, r.attempt, event.Expect{}, &event.Event{

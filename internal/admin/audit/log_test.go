@@ -45,12 +45,15 @@ func TestRecordsWaitForThrottledShard(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		before, during time.Duration // how long the shard is throttled, from before the operation and from its start
+		essential      bool
 		code           errs.Code
 		stored, gaps   int
 	}{
 		{name: "request is delayed", before: short, stored: 2},
 		{name: "outcome is delayed", during: short, stored: 2},
 		{name: "request times out", before: long, code: errs.Unavailable},
+		// The request must not be stored after the outcome.
+		{name: "essential operation proceeds", essential: true, before: short, during: short, stored: 1, gaps: 1},
 		{name: "outcome times out", during: long, stored: 1, gaps: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -61,7 +64,7 @@ func TestRecordsWaitForThrottledShard(t *testing.T) {
 					Refresh: func(context.Context) error { return nil },
 					Submit:  shard.submit, EventBytes: maxRecordBytes, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler),
 				})
-				op := Operation{Name: "Erasures.DeleteTopic", Describe: func() (string, Fields) { return "order", nil }}
+				op := Operation{Name: "Test", Essential: c.essential, Describe: func() (string, Fields) { return "order", nil }}
 				shard.throttle(c.before)
 				err := l.Run(t.Context(), admin.Caller{}, op, func() (Fields, error) {
 					shard.throttle(c.during)
