@@ -236,7 +236,9 @@ def run_in_package(tree: Path, test: Path) -> Results:
         return {}
     test.write_text(without_benchmarks(text))
     overlay = tree / "overlay.json"
-    overlay.write_text(json.dumps({"Replace": {str(ROOT / file): str(test)}}))
+    helpers = ROOT / "test/compat/testdata/testkit.go"
+    replaced = {str(ROOT / file): str(test), str(ROOT / "test/testkit/removed.go"): str(helpers)}
+    overlay.write_text(json.dumps({"Replace": replaced}))
     done = run(ROOT, *GO_TEST, "-short", f"-overlay={overlay}", f"-run=^({'|'.join(names)})$", f"./{file.parent}")
     results = go_results(MODULE, done)
     return {name if "::" in name else str(file): failure for name, failure in results.items()}
