@@ -78,6 +78,9 @@ type shardProgress struct {
 	checked, behind bool
 	diverged        string
 	failure         string
+	// unavailable is set once the shard has failed after checkTimeout. An earlier failure does not count, because a
+	// later request may still be comparing the log.
+	unavailable bool
 
 	// wanted lists the segments to request, and pendingBytes is the size of all that the backup lacks. They are valid
 	// unless stale is set.
@@ -200,7 +203,7 @@ func (c *Coordinator) setState(state meta.ExportedState) {
 		}
 		p.updateCovered(c.recoveryPoint())
 		if s.LossAccepted {
-			p.failure = "the shard is being recovered from the loss of its quorum"
+			c.recordFailure(p, "the shard is being recovered from the loss of its quorum")
 		}
 		c.shards[s.Number] = p
 	}
@@ -291,7 +294,7 @@ func (c *Coordinator) Accept(q Request, r Report, err error) {
 		return
 	}
 	if err != nil {
-		p.failure = err.Error()
+		c.recordFailure(p, err.Error())
 		return
 	}
 	if p.diverged = r.Diverged; p.diverged != "" {
@@ -317,6 +320,12 @@ func (c *Coordinator) Accept(q Request, r Report, err error) {
 			p.segments, p.stale = append(p.segments, s), true
 		}
 	}
+}
+
+// recordFailure records why a shard has no report.
+func (c *Coordinator) recordFailure(p *shardProgress, reason string) {
+	p.failure = reason
+	p.unavailable = c.Now().Sub(c.loaded).Abs() >= checkTimeout
 }
 
 // Commit reads the meta state and writes a checkpoint if one is due. If force is set, it writes one in any case, with
@@ -362,9 +371,8 @@ func (c *Coordinator) Commit(ctx context.Context, force bool) error {
 // only one shard, and must add nothing to the timeline before that shard reports. A shard that stays unavailable must
 // not stop the backup of the others.
 func (c *Coordinator) mayCommit() (checked bool) {
-	waited := c.Now().Sub(c.loaded).Abs() >= checkTimeout
 	for _, p := range c.shards {
-		if !p.checked && p.end.Index > 0 && (p.failure == "" || !waited) {
+		if !p.checked && p.end.Index > 0 && !p.unavailable {
 			return false
 		}
 		checked = checked || p.checked

@@ -23,8 +23,8 @@
 //   - A checkpoint is a conditional write, so a deposed coordinator cannot overwrite its successor's.
 //   - A cluster whose log does not continue the timeline, such as a clone or an old copy, stops as diverged. Its
 //     nodes record that in their data directories, so only a new timeline or location ends the state.
-//   - A new coordinator commits nothing until every shard's log has been compared with the backup. It waits only
-//     checkTimeout for a shard whose requests fail.
+//   - A new coordinator commits nothing until every shard's log has been compared with the backup. It continues
+//     without a shard whose requests still fail after checkTimeout.
 //   - A backup's memory for uploads is bounded regardless of the number of shards: each node uploads at most
 //     chunkSlots chunks and one segment at a time.
 package backup

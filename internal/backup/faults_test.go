@@ -226,6 +226,23 @@ func TestCloneWithOneMatchingShard(t *testing.T) {
 	}
 }
 
+// A shard that had no leader at first is not unavailable while its new leader compares the log.
+func TestCloneWaitsForSlowShardAfterElection(t *testing.T) {
+	testOriginal(t, "", func(t *testing.T, original *fakeCluster) {
+		original.stop()
+		sequence := original.catalog().Sequence
+		clone := newFakeCluster(t, original.store, 6, 3)
+		clone.logs[1].delay = checkTimeout
+		clone.start(1)
+		<-time.After(checkTimeout / 2)
+		clone.lead(2)
+		clone.wantState(Diverged, "shard 2")
+		if got := clone.catalog().Sequence; got != sequence {
+			t.Errorf("the backup is at checkpoint %d, want %d", got, sequence)
+		}
+	})
+}
+
 func TestNewCoordinatorContinuesWithoutLeaderlessShard(t *testing.T) {
 	testOriginal(t, "", func(t *testing.T, c *fakeCluster) {
 		c.stop()
