@@ -20,7 +20,7 @@ const pauseTimeout = 10 * time.Second
 // Pause sets the pause flag in transactional sinks, which fences any worker that has not yet seen the pause. Other
 // lanes stop as soon as the pause is stored in the resource. A nil lane selects all lanes.
 func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) error {
-	err := m.setPaused(ctx, name, lane, true)
+	err := m.setPaused(ctx, inLane(m.localLanes(name, nil), lane), true)
 	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	running := func(r *laneRunner) bool { return !r.sub.paused } // the caller may restart the subscription immediately
@@ -37,20 +37,24 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 		return errNoLanes(name)
 	}
 	m.retryLogins(lanes)
-	failed := m.setPaused(ctx, name, lane, false)
+	lanes = inLane(lanes, lane)
+	failed := m.setPaused(ctx, lanes, false)
 	if failed != nil && name != "" {
 		return failed
 	}
 	var refused error // reported last, so that the other lanes are still resumed
-	for _, r := range inLane(lanes, lane) {
+	for _, r := range lanes {
 		if failed != nil && r.sub.isTransactional() {
 			continue
 		}
-		// A lane that was removed meanwhile needs nothing, because its next worker loads the checkpoint afresh.
 		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error { return r.clearStop(ctx) })
-		if errs.CodeOf(err) == errs.Invalid {
+		switch {
+		case errs.CodeOf(err) == errs.Invalid:
 			refused = err
-		} else if err != nil && !errors.Is(err, supervisor.ErrRemoved) {
+		case errors.Is(err, supervisor.ErrRemoved) && !r.sub.isTransactional():
+			// The next worker starts without a stop. That of a transactional lane may have read the pause flag on
+			// another node before it was cleared, so the caller must retry.
+		case err != nil:
 			return err
 		}
 	}
@@ -82,10 +86,10 @@ func (r *laneRunner) clearStop(ctx context.Context) error {
 }
 
 // setPaused updates the pause flag in the checkpoint rows of as many lanes as possible, and returns the first error.
-func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32, paused bool) (failed error) {
+func (m *Subscriptions) setPaused(ctx context.Context, lanes []*laneRunner, paused bool) (failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
-	for _, r := range inLane(m.localLanes(name, nil), lane) {
+	for _, r := range lanes {
 		if !r.sub.isTransactional() {
 			continue
 		}

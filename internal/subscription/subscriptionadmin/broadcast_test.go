@@ -12,6 +12,23 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
 )
 
+// connect makes the nodes peers of each other.
+func connect(nodes ...*Server) {
+	muxes := make([]peer.Mux, len(nodes))
+	for i, s := range nodes {
+		s.ServePeers(&muxes[i])
+		s.callPeers = func(ctx context.Context, method string, body []byte) (results []peer.Result[peer.Raw]) {
+			for other := range muxes {
+				if other != i {
+					response, err := muxes[other].Serve(ctx, method, body)
+					results = append(results, peer.Result[peer.Raw]{Response: response, Err: err})
+				}
+			}
+			return results
+		}
+	}
+}
+
 // TestResultIsTheSameOnEveryNode sends requests to a node that leads one of two shards, the other one, and none.
 func TestResultIsTheSameOnEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -19,24 +36,14 @@ func TestResultIsTheSameOnEveryNode(t *testing.T) {
 		topics.Set(map[string][]uint32{"orders": {1, 2}})
 		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
 		var nodes [3]*Server
-		var muxes [len(nodes)]peer.Mux
 		var stepDown func()
 		for i := range nodes {
 			s, lead := newPlacementServer(t, store, topics)
-			s.ServePeers(&muxes[i])
-			s.callPeers = func(ctx context.Context, method string, body []byte) (results []peer.Result[peer.Raw]) {
-				for other := range muxes {
-					if other != i {
-						response, err := muxes[other].Serve(ctx, method, body)
-						results = append(results, peer.Result[peer.Raw]{Response: response, Err: err})
-					}
-				}
-				return results
-			}
 			if nodes[i] = s; i > 0 {
 				stepDown = lead(uint32(i))
 			}
 		}
+		connect(nodes[:]...)
 		ctx, lane := t.Context(), uint32(0)
 		calls := map[string]func(*Server) (any, error){
 			"skip a lane": func(s *Server) (any, error) {
