@@ -9,7 +9,6 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
@@ -47,14 +46,11 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 		if failed != nil && r.sub.isTransactional() {
 			continue
 		}
+		// It is an error if the lane has moved to another node, which may have read the pause flag before it was cleared.
 		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error { return r.clearStop(ctx) })
-		switch {
-		case errs.CodeOf(err) == errs.Invalid:
+		if errs.CodeOf(err) == errs.Invalid {
 			refused = err
-		case errors.Is(err, supervisor.ErrRemoved) && !r.sub.isTransactional():
-			// The next worker starts without a stop. That of a transactional lane may have read the pause flag on
-			// another node before it was cleared, so the caller must retry.
-		case err != nil:
+		} else if err != nil {
 			return err
 		}
 	}

@@ -53,17 +53,16 @@ func withCoverage[Q namedRequest, R proto.Message](s *Server, serve func(context
 // shardsDetail is the detail of a NotFound error that lists the shards that it covers.
 const shardsDetail = "shards"
 
-// serveLocal serves a request for the lanes on this node. NotFound is also an answer for their shards, for example that
-// no event is failing, so the error lists those that the node has led throughout.
+// serveLocal serves a request for the lanes on this node. The result covers the shards that the node has led throughout.
+// NotFound is also an answer for those shards, for example that no event is failing, so the error lists them.
 func serveLocal[Q namedRequest, R proto.Message](ctx context.Context, s *Server, q Q, serve func(context.Context, Q) (R, error)) (covered[R], error) {
 	led := s.local.ShardsOf(q.GetName())
 	response, err := serve(ctx, q)
-	if errs.CodeOf(err) == errs.NotFound {
-		still := s.local.ShardsOf(q.GetName())
-		if led = slices.DeleteFunc(led, func(n uint32) bool { return !slices.Contains(still, n) }); len(led) > 0 {
-			list, _ := json.Marshal(led) // cannot fail: it contains only numbers
-			err = errs.As(err).With(shardsDetail, string(list))
-		}
+	still := s.local.ShardsOf(q.GetName())
+	led = slices.DeleteFunc(led, func(n uint32) bool { return !slices.Contains(still, n) })
+	if errs.CodeOf(err) == errs.NotFound && len(led) > 0 {
+		list, _ := json.Marshal(led) // cannot fail: it contains only numbers
+		err = errs.As(err).With(shardsDetail, string(list))
 	}
 	return covered[R]{led, response}, err
 }

@@ -69,3 +69,23 @@ func TestResultIsTheSameOnEveryNode(t *testing.T) {
 		}
 	})
 }
+
+// A node that loses a shard during a request does not answer for it, although the request succeeds on its other shard.
+func TestLostShardIsNotCovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
+		topics.Set(map[string][]uint32{"orders": {1, 2}})
+		subscriptiontest.ApplySubscription(store, "mails", subscriptiontest.WebhookSpec)
+		s, lead := newPlacementServer(t, store, topics)
+		lead(1)
+		stepDown := lead(2)
+		serve := func(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
+			stepDown()
+			return s.pause(ctx, q)
+		}
+		_, err := broadcast(t.Context(), s, methodPause, &gestav1.PauseSubscriptionRequest{Name: "mails"}, serve)
+		if errs.CodeOf(err) != errs.NoLeader {
+			t.Errorf("got %v, want %s", err, errs.NoLeader)
+		}
+	})
+}

@@ -75,7 +75,7 @@ func TestResumeDuringLeaderChange(t *testing.T) {
 				}
 				<-time.After(time.Minute)
 				if got := nodes[receiver].shards(t, "table")[1]; err != nil || got != subscription.Running {
-					t.Errorf("resume on node %d, leader change after %v: the lane is %s, and the error is %v", receiver, delay, got, err)
+					t.Errorf("resume on node %d, leader change after %v: got the state %s and the error %v, want a running lane", receiver, delay, got, err)
 				}
 			})
 		}
