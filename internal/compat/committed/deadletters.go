@@ -188,7 +188,6 @@ func (r *request) checkNotSuperseded(letter deadLetter, all []deadLetter) error 
 
 // rebuild empties a syncable's table, if it has one, and delivers all entities again.
 func rebuild(r *request) (any, error) {
-	name, subscriptions := nameOf(r.id()), r.subscriptions()
 	err := r.withConfigLock(r.ctx, func(c *catalog) error {
 		e := c.get(document.KindSyncable, r.id())
 		if !e.exists() {
@@ -209,7 +208,7 @@ func rebuild(r *request) (any, error) {
 			}
 			empty = func() error { return conn.forEach(r.ctx, "delete from ", table.Names()) }
 		}
-		_, err := subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true})
+		err := r.setPaused(nameOf(e.id), true)
 		if err == nil || errs.CodeOf(err) == errs.NotFound { // an earlier attempt may have deleted the subscription
 			err = empty()
 		}
@@ -228,14 +227,21 @@ func rebuild(r *request) (any, error) {
 	return reply{status: http.StatusAccepted, location: status, body: map[string]string{"id": r.id(), "status": "rebuilding", "poll": status}}, err
 }
 
+// setPaused pauses or resumes a subscription. It retries while the shard's leader changes.
+func (r *request) setPaused(name string, paused bool) error {
+	return retryTransient(r.ctx, func() error {
+		_, err := r.subscriptions().PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: paused})
+		return err
+	})
+}
+
 // redeliver makes a paused syncable deliver all entities again. If its subscription cannot be restarted, for example
 // because the checkpoint belongs to a table that was dropped, a new one replaces it.
 func (r *request) redeliver(c *catalog, e entry) error {
 	name := nameOf(e.id)
 	_, err := r.subscriptions().RestartSubscription(r.ctx, &gestav1.RestartSubscriptionRequest{Name: name, Emptied: true})
 	if err == nil {
-		_, err = r.subscriptions().PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name})
-		return err
+		return r.setPaused(name, false)
 	}
 	if err = r.deleteResource(r.ctx, &gestav1.DeleteResourceRequest{Kind: resourceKinds[e.kind], Name: name}); err == nil {
 		_, err = r.apply(r.ctx, c, e, &gestav1.ApplyResourcesRequest{Force: true})
