@@ -78,8 +78,8 @@ type shardProgress struct {
 	checked, behind bool
 	diverged        string
 	failure         string
-	// unavailable is set once the shard has failed after checkTimeout. An earlier failure does not count, because a
-	// later request may still be comparing the log.
+	// unavailable is set once a failure is recorded at least checkTimeout after Load. An earlier failure does not count,
+	// because a later request may still be comparing the log.
 	unavailable bool
 
 	// wanted lists the segments to request, and pendingBytes is the size of all that the backup lacks. They are valid
@@ -322,7 +322,7 @@ func (c *Coordinator) Accept(q Request, r Report, err error) {
 	}
 }
 
-// recordFailure records why a shard has no report.
+// recordFailure records why a shard has no report, and whether to stop waiting for one.
 func (c *Coordinator) recordFailure(p *shardProgress, reason string) {
 	p.failure = reason
 	p.unavailable = c.Now().Sub(c.loaded).Abs() >= checkTimeout
