@@ -227,7 +227,7 @@ func rebuild(r *request) (any, error) {
 	return reply{status: http.StatusAccepted, location: status, body: map[string]string{"id": r.id(), "status": "rebuilding", "poll": status}}, err
 }
 
-// setPaused pauses or resumes a subscription. It retries while the shard's leader changes.
+// setPaused pauses or resumes a subscription. It retries transient errors, such as a change of the shard's leader.
 func (r *request) setPaused(name string, paused bool) error {
 	return retryTransient(r.ctx, func() error {
 		_, err := r.subscriptions().PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: paused})

@@ -46,7 +46,8 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 		if failed != nil && r.sub.isTransactional() {
 			continue
 		}
-		// It is an error if the lane has moved to another node, which may have read the pause flag before it was cleared.
+		// Do fails if the lane has moved to another node. The caller must then retry, because that node may have read
+		// the pause flag before it was cleared.
 		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error { return r.clearStop(ctx) })
 		if errs.CodeOf(err) == errs.Invalid {
 			refused = err
