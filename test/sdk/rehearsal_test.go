@@ -35,7 +35,8 @@ func testRehearsal(t *testing.T, s sdk) {
 			t.Fatal(err)
 		}
 	}
-	cmd := s.command(append([]string{build(t) + "/gesta", "entities", "rehearse", "--addr", addr, "--"}, s.handler...)...)
+	rehearse := []string{build(t) + "/gesta", "entities", "rehearse", "--addr", addr, "--candidate-timeout", testkit.StartTimeout.String(), "--"}
+	cmd := s.command(append(rehearse, s.handler...)...)
 	out, err := cmd.CombinedOutput()
 	for _, want := range []string{
 		"3 entities, 1 passed, 2 failed", "Crashed version 0 (failing, revision 2)", "Stray version 0 (undeclared, revision 3)",

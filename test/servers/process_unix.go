@@ -16,10 +16,11 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/ports"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// processTimeout is how long a server may take to start or stop on a busy machine.
-const processTimeout = 2 * time.Minute
+// stopTimeout is how long a server may take to stop on a busy machine.
+const stopTimeout = 2 * time.Minute
 
 // process is a running server process.
 type process struct {
@@ -46,9 +47,9 @@ func start(credential *syscall.Credential, ready, path string, args ...string) (
 		return p, nil
 	case <-p.exited:
 		return nil, fmt.Errorf("%s exited: %s", path, p.log.String())
-	case <-time.After(processTimeout):
+	case <-time.After(testkit.StartTimeout):
 		p.stop(syscall.SIGKILL)
-		return nil, fmt.Errorf("%s is not ready after %s: %s", path, processTimeout, p.log.String())
+		return nil, fmt.Errorf("%s is not ready after %s: %s", path, testkit.StartTimeout, p.log.String())
 	}
 }
 
@@ -70,7 +71,7 @@ func (p *process) stop(signal syscall.Signal) {
 	_ = p.cmd.Process.Signal(signal) // the process may have exited already
 	select {
 	case <-p.exited:
-	case <-time.After(processTimeout):
+	case <-time.After(stopTimeout):
 		_ = p.cmd.Process.Kill()
 		<-p.exited
 	}

@@ -42,7 +42,7 @@ func (p *project) followChecklist() {
 	seen := 0 // the length of the earlier blocks' output
 	for i, block := range blocks {
 		commands, shown := block[1], block[2]
-		testkit.Poll(func() bool { return shell.hasExited() || strings.Contains(shell.output(), marker(i)) })
+		testkit.PollFor(testkit.StartTimeout, func() bool { return shell.hasExited() || strings.Contains(shell.output(), marker(i)) })
 		got, _, finished := strings.Cut(shell.output()[seen:], marker(i))
 		if !finished {
 			p.t.Fatalf("these commands failed or did not finish:\n%s%s", commands, p.checklistLogs())

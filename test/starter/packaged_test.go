@@ -100,7 +100,7 @@ func (p *project) checkDeployment(language, start, portVariable string, rename f
 		p.t.Fatalf("the tutorial has the rehearsals %q; want two", rehearsals)
 	}
 	for i := range rehearsals { // on a busy machine, Maven takes longer to start than the default allows
-		rehearsals[i] = strings.Replace(rehearsals[i], " rehearse ", " rehearse --candidate-timeout "+testkit.Timeout.String()+" ", 1)
+		rehearsals[i] = strings.Replace(rehearsals[i], " rehearse ", " rehearse --candidate-timeout "+testkit.StartTimeout.String()+" ", 1)
 	}
 	if out, err := p.command(rehearsals[0], addr).CombinedOutput(); err == nil || !strings.Contains(string(out), "--allow-change") {
 		p.t.Errorf("%s: %v; want a request for --allow-change:\n%s", rehearsals[0], err, out)

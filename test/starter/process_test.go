@@ -68,15 +68,18 @@ func (p *process) hasExited() bool {
 	}
 }
 
-// await waits for a condition, and fails at once if the process exits.
+// await waits for a condition, which may require the process to start or reload. It fails at once if the process exits.
 func (p *process) await(description string, condition func() bool) {
 	p.t.Helper()
-	testkit.Eventually(p.t, description, func() bool {
+	isMet := testkit.PollFor(testkit.StartTimeout, func() bool {
 		if p.hasExited() {
 			p.t.Fatalf("the process exited while the test waited for: %s", description)
 		}
 		return condition()
 	})
+	if !isMet {
+		p.t.Fatalf("timed out after %v waiting for: %s", testkit.StartTimeout, description)
+	}
 }
 
 // awaitOutput waits until the process has printed a text.

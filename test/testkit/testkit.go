@@ -19,6 +19,10 @@ import (
 // longer than the slowest machine needs.
 const Timeout = 2 * time.Minute
 
+// StartTimeout replaces Timeout in a wait for a JVM or a generated project to start. Such a start takes up to ten
+// seconds on an idle machine, and 15 times as long while the integration tier runs 30 threads on two cores.
+const StartTimeout = 10 * time.Minute
+
 // Slow skips the test under -short, which is the quick tier (make test). Call it in a fixture where possible. The
 // reason says what makes the test slow.
 func Slow(t testing.TB, reason string) {
@@ -67,7 +71,7 @@ func Poll(condition func() bool) bool {
 	})
 }
 
-// PollFor is like Poll with another timeout and longer intervals, for work that is minutes away in virtual time.
+// PollFor is like Poll with another timeout and longer intervals, for work that can be minutes away.
 func PollFor(timeout time.Duration, condition func() bool) bool {
 	return poll(timeout, condition, func(waited time.Duration) time.Duration {
 		return min(50*time.Millisecond+waited/4, 5*time.Second)
