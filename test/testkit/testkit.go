@@ -19,8 +19,8 @@ import (
 // longer than the slowest machine needs.
 const Timeout = 2 * time.Minute
 
-// StartTimeout replaces Timeout in a wait for a JVM or a generated project to start. Such a start takes up to ten
-// seconds on an idle machine, and 15 times as long while the integration tier runs 30 threads on two cores.
+// StartTimeout replaces Timeout in a wait that can include the start of a database server or an application. For example,
+// the Java starter takes about ten seconds on an idle machine, and can take two minutes during the integration tier.
 const StartTimeout = 10 * time.Minute
 
 // Slow skips the test under -short, which is the quick tier (make test). Call it in a fixture where possible. The
