@@ -258,6 +258,10 @@ func (c *catalog) Shard(number uint32) (Shard, bool) {
 // FeatureLevel returns the cluster's feature level.
 func (c *catalog) FeatureLevel() uint32 { return c.state.Load().Feature }
 
+// IsUpgraded reports whether the cluster has level 12, from which no member can run release 0.7. Whatever that release
+// would misread waits for it.
+func (c *catalog) IsUpgraded() bool { return c.FeatureLevel() >= 12 }
+
 // SupportedFeatureLevel returns the highest feature level that every member supports, or 0 if there are no members.
 func (c *catalog) SupportedFeatureLevel() uint32 {
 	members := c.Members()
