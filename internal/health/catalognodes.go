@@ -24,16 +24,15 @@ A member sends no heartbeats. Other nodes take over its leadership of each shard
 - ~disk~: See [disk_full](#disk_full) and [data_directory_failed](#data_directory_failed).
 - ~cluster~: The node is isolated, is catching up, or has a [stalled](#replica_stalled) or [stopped](#replica_stopped)
   replica. Do not restart other nodes until it is ready. If a [forced
-  recovery](disaster-recovery.md#what-recovery-changes) has replaced its cluster, stop the node.
+  recovery](disaster-recovery.md#the-cluster-has-lost-its-quorum) has replaced its cluster, stop the node.
 - ~starting~: The node is starting, and the reason lists the peers that it waits for. Startup takes longer after a crash
   or to rebuild an index.
 - ~draining~: The node is shutting down.`,
 	}, {
 		code: NodeUnchecked, Kind: "node", Severity: Warning,
 		meaning: `
-A running member did not report its problems. It runs an older release during an [upgrade](upgrades.md), is starting, is
-overloaded, or its disk hangs.`,
-		remedy: "see the node's log, and finish the upgrade if one is in progress",
+A running member did not report its problems. It is starting, is overloaded, or its disk hangs.`,
+		remedy: "see the node's log",
 	}, {
 		code: RequestsFailing, Kind: "node", Severity: Error,
 		meaning: `Requests keep failing on a node. The problem is only a warning while most requests succeed.`,
@@ -107,9 +106,8 @@ delete the rows of views.** If those metrics do not account for the growth, find
 A node cannot [compress](storage.md#compression) a segment, and retries every minute. The segment is unchanged.`,
 		remedy: "correct the cause; compression resumes automatically",
 		details: `
-Compression needs room for one segment, and every member must support feature level 9. If the cause reports no progress,
-check the disk. Erasures and retention wait for a compression that hangs, and raise ~erasure_stalled~ or
-~retention_stalled~.`,
+Compression needs room for one segment. If the cause reports no progress, check the disk. Erasures and retention wait for
+a compression that hangs, and raise ~erasure_stalled~ or ~retention_stalled~.`,
 	}, {
 		code: DiskLow, Kind: "node", Severity: Warning,
 		meaning: `Free space is below twice ~min_free_disk~.`,

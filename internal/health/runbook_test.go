@@ -76,11 +76,8 @@ var codeMatcher = regexp.MustCompile(`gesta_problems\{code=~?"([^"]+)"`)
 // gesta_ready, which a node exports before its checks are registered.
 func (a alert) firesFor(code Code) bool {
 	m := codeMatcher.FindStringSubmatch(a.Expr)
-	return a.linksTo(code) || m != nil && slices.Contains(strings.Split(m[1], "|"), string(code))
-}
-
-func (a alert) linksTo(code Code) bool {
-	return strings.HasSuffix(a.Annotations.RunbookURL, "#"+string(code))
+	linksToCode := strings.HasSuffix(a.Annotations.RunbookURL, "#"+string(code))
+	return linksToCode || m != nil && slices.Contains(strings.Split(m[1], "|"), string(code))
 }
 
 func runbook(alerts []alert) string {
@@ -109,11 +106,7 @@ func runbook(alerts []alert) string {
 func summary(d Definition, alerts []alert) string {
 	var names []string
 	for _, a := range alerts {
-		switch {
-		case a.linksTo(d.code):
-			// Rule files that are already deployed link to the alert's name, as in runbook.md#gestanodegone.
-			names = append(names, fmt.Sprintf(`<a id="%s"></a>%s`, strings.ToLower(a.Name), a.Name))
-		case a.firesFor(d.code):
+		if a.firesFor(d.code) {
 			names = append(names, a.Name)
 		}
 	}

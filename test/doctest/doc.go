@@ -25,5 +25,5 @@
 //
 // The tests also check that relative links resolve, that Go snippets and the recipes in Python and TypeScript are part
 // of a tested program, and that the metrics, flags and runbook entries used in deploy/ exist. The paths and anchors
-// that the source names must resolve too, as must those of every release, which testdata/released-links.txt lists.
+// that the source names must resolve too.
 package doctest

@@ -89,8 +89,7 @@ func anchor(title string) string {
 	}, title)
 }
 
-// TestIndexIsComplete checks that every page in docs is reachable from docs/README.md. A pointer to a moved page is
-// exempt, because it exists only for the links in earlier releases.
+// TestIndexIsComplete checks that every page in docs is reachable from docs/README.md.
 func TestIndexIsComplete(t *testing.T) {
 	seen, todo := map[string]bool{}, []string{"docs/README.md"}
 	for len(todo) > 0 {
@@ -110,8 +109,7 @@ func TestIndexIsComplete(t *testing.T) {
 		}
 	}
 	for _, p := range pages(t, "docs") {
-		isPointer := strings.Contains(p.text, "This page has moved to")
-		if !seen[p.name] && !isPointer {
+		if !seen[p.name] {
 			t.Errorf("%s is not reachable from docs/README.md", p.name)
 		}
 	}

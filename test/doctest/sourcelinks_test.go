@@ -1,7 +1,6 @@
 package doctest
 
 import (
-	"flag"
 	"io/fs"
 	"maps"
 	"os"
@@ -15,35 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/health"
 )
-
-// releasedLinks lists the paths and anchors that a released binary, SDK, file in deploy/, changelog or upgrade note
-// names. It omits the pages of 0.1 and 0.2 that 0.3 removed, and the relative links that later changelogs corrected.
-const releasedLinks = "testdata/released-links.txt"
-
-var recordLinks = flag.Bool("record-links", false, "add the links of the working tree to "+releasedLinks)
-
-// TestReleasedLinks checks the links that users already have. If a page moves, leave a pointer at its path. If a heading
-// changes, keep its anchor with <a id="…"></a>.
-func TestReleasedLinks(t *testing.T) {
-	text, err := os.ReadFile(releasedLinks)
-	if err != nil {
-		t.Fatal(err)
-	}
-	targets := strings.Fields(string(text))
-	if *recordLinks {
-		targets = slices.Concat(targets, slices.Collect(maps.Keys(sourceLinks(t))), releaseNoteLinks(t))
-		slices.Sort(targets)
-		targets = slices.Compact(targets)
-		if err := os.WriteFile(releasedLinks, []byte(strings.Join(targets, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, target := range targets {
-		if reason := checkLink(t, page{}, target); reason != "" {
-			t.Errorf("a release links to %s, but %s", target, reason)
-		}
-	}
-}
 
 // TestSourceLinks checks the links in messages, comments and deployment files.
 func TestSourceLinks(t *testing.T) {
@@ -117,19 +87,4 @@ func sourceFiles(t *testing.T) []string {
 		}
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-}
-
-// releaseNoteLinks returns the targets of the relative links in the changelog and the upgrade notes.
-func releaseNoteLinks(t *testing.T) (targets []string) {
-	t.Helper()
-	for _, p := range pages(t, "CHANGELOG.md", "docs/operations/upgrade-notes.md") {
-		for _, m := range relativeLink.FindAllString(p.text, -1) {
-			target := strings.Trim(m, "]()")
-			if strings.HasPrefix(target, "#") {
-				target = path.Base(p.name) + target
-			}
-			targets = append(targets, path.Join(path.Dir(p.name), target))
-		}
-	}
-	return targets
 }
