@@ -98,8 +98,7 @@ func (s *spannedSource) checkLaterSnapshots() {
 	s.expectSnapshot("items", before, coverage.Snapshot)
 	s.expect("items", before, "")
 	s.await("keyless", "")
-	precedesNewRows := func(r coverage.Record) bool { return lastRow <= r.SnapshotAfter && r.SnapshotAfter < s.lastRow() }
-	if !s.node.Coverage(1).HasCapture("items", precedesNewRows) {
+	if c := s.node.Coverage(1); !c.ResyncedAfter("items", lastRow) || c.ResyncedAfter("items", s.lastRow()) {
 		s.t.Errorf("no record places the resync between the offsets %d and %d", lastRow, s.lastRow())
 	}
 

@@ -172,30 +172,53 @@ func TestHeartbeatsDoNotCoverAStalledView(t *testing.T) {
 }
 
 func TestPastOfTheInitialSnapshot(t *testing.T) {
-	for _, isRecorded := range []bool{true, false} {
-		testcluster.Run(t, func(t *testing.T) {
-			s := startScriptedSource(t)
-			if isRecorded {
-				s.open(coverage.Initial, time.Unix(0, 0))
+	testcluster.Run(t, func(t *testing.T) {
+		s := startScriptedSource(t)
+		beforeSource := moment()
+		s.record.Since = time.Now().UnixNano()
+		s.open(coverage.Initial, time.Unix(0, 0))
+		partial := []string{beforeSource, moment(), "pos:" + s.rows("RowRead", 10, 1), moment()}
+		lastRow := "pos:" + s.rows("RowRead", 10, 2)
+		s.wantPresent("initial snapshot")
+		beforeRecord := moment()
+		s.refuseAt("has not finished", beforeRecord, totalBalance)
+		s.closeSpan()
+		s.wantCovered(beforeRecord, totalBalance)
+		for _, at := range partial {
+			s.refuseAt("initial snapshot; use time:", at, totalBalance)
+		}
+		s.wantAt("20", lastRow, totalBalance)
+	})
+}
+
+func TestPastBeforeTheFirstRecordIsRefused(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		const history = ", or query accounts_history"
+		s := startScriptedSource(t)
+		unrecorded := []string{
+			moment(), "pos:" + s.rows("RowRead", 10, 1, 2), moment(), "pos:" + s.rows("RowUpdated", 5, 1), moment(),
+		}
+		s.wantPresent("has not recorded")
+		for _, at := range unrecorded {
+			s.refuseAt("not recorded; use a later point"+history, at, totalBalance)
+		}
+
+		s.beginRecords()
+		catchingUp := moment()
+		s.closeSpan()
+		covered := moment()
+		for range 2 {
+			for _, at := range unrecorded {
+				s.refuseAt("not recorded; use time:", at, totalBalance)
+				s.refuseAt(history, at, totalBalance)
 			}
-			partial := []string{moment(), "pos:" + s.rows("RowRead", 10, 1), moment()}
-			lastRow := "pos:" + s.rows("RowRead", 10, 2)
-			if isRecorded {
-				s.wantPresent("initial snapshot")
-				beforeRecord := moment()
-				s.refuseAt("has not finished", beforeRecord, totalBalance)
-				s.closeSpan()
-				s.wantCovered(beforeRecord, totalBalance)
-			} else {
-				s.wantPresent("has not recorded")
-				s.wantUncovered("earlier release", 0, moment(), totalBalance)
-			}
-			for _, at := range partial {
-				s.refuseAt("initial snapshot; use time:", at, totalBalance)
-			}
-			s.wantAt("20", lastRow, totalBalance)
-		})
-	}
+			s.wantUncovered("^view_incomplete: .*earlier release", 1, catchingUp, totalBalance)
+			s.wantCovered(covered, totalBalance)
+			s.wantAt("15", covered, totalBalance)
+			s.want("3", "select count(*) from accounts_history")
+			s.restart()
+		}
+	})
 }
 
 func TestPositionInsideATransaction(t *testing.T) {

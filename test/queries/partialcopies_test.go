@@ -259,37 +259,75 @@ func TestJoinsOfAHealthyHistoryDoNotWarn(t *testing.T) {
 	})
 }
 
-func TestRowsOfAnUnrecordedFormerSourceWarn(t *testing.T) {
-	for cause, remaining := range map[string][]int{"rows of another source": {1}, "": {1, 3}} {
-		testcluster.Run(t, func(t *testing.T) {
-			s := startScriptedSource(t)
-			s.table.Source = "former"
-			s.addColumns()
+// startFormerSource returns a source whose topic has three rows of a source of another name.
+func startFormerSource(t *testing.T) *scriptedSource {
+	s := startScriptedSource(t)
+	s.table.Source = "former"
+	s.addColumns()
+	s.rows("RowRead", 10, 1, 2, 3)
+	moment()
+	return s
+}
+
+// takeOver writes the definition and the snapshot of the source shop.
+func (s *scriptedSource) takeOver() {
+	s.table.Source = "shop"
+	s.addColumns()
+	s.rows("RowRead", 10, 1, 2, 3)
+	moment()
+}
+
+func TestUnrecordedTakeoverWarnsUntilAResyncEnds(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		const cause = "rows of a former source"
+		s := startFormerSource(t)
+		s.takeOver()
+		s.beginRecords()
+		s.closeSpan()
+		before := []string{moment(), "pos:" + s.rows("RowUpdated", 5, 1), moment()}
+		for range 2 {
+			s.wantPresent(cause + ".*gesta sources resync shop")
+			s.restart()
+		}
+
+		var after []string
+		for range 2 { // the second resync does not change the times after the first
+			s.open(coverage.Snapshot, time.Now())
 			s.rows("RowRead", 10, 1, 2, 3)
-			s.rows("RowDeleted", 10, 2)
-			s.table.Source = "shop"
-			s.addColumns()
-			s.rows("RowRead", 10, remaining...)
-			moment()
-			s.record.Since = time.Now().UnixNano() // the upgrade
-			s.open(coverage.Unrecorded, time.Unix(0, 0))
+			s.wantPresent("has not finished a snapshot")
 			s.closeSpan()
-			for range 2 {
-				s.wantPresent(cause)
-				s.wantWarning(cause, client.Query{SQL: totalBalance, At: moment()})
-				s.restart()
+			after = append(after, moment(), "pos:"+s.rows("RowUpdated", 5, 1), moment())
+		}
+		for range 7 { // more than one record lists
+			s.open(coverage.ReadAhead, time.Now())
+			moment()
+			s.closeSpan()
+		}
+		for range 2 {
+			s.wantPresent("")
+			for _, at := range after {
+				s.wantCovered(at, totalBalance)
 			}
-			before := []string{moment(), "pos:" + s.rows("RowUpdated", 5, 1)}
-			deletion := "pos:" + s.rows("RowDeleted", 10, 3)
-			s.rows("RowInserted", 10, 2, 3)
-			for range 2 {
-				s.wantPresent("")
-				s.wantCovered(deletion, totalBalance)
-				for _, at := range before {
-					s.wantWarning(cause, client.Query{SQL: totalBalance, At: at})
-				}
-				s.restart()
+			for _, at := range before {
+				s.wantWarning("^view_incomplete: .*"+cause, client.Query{SQL: totalBalance, At: at})
 			}
-		})
-	}
+			s.restart()
+		}
+	})
+}
+
+func TestRecordedTakeoverNeedsNoResync(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startFormerSource(t)
+		s.beginRecords()
+		s.takeOver()
+		s.closeSpan()
+		for _, name := range []string{"shop", "renamed"} {
+			s.record.Source = name
+			s.saveRecord()
+			s.wantPresent("")
+			s.wantCovered(moment(), totalBalance)
+			s.restart()
+		}
+	})
 }

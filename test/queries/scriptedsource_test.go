@@ -108,6 +108,12 @@ func (s *scriptedSource) open(reason coverage.Reason, from time.Time) {
 	s.saveRecord()
 }
 
+// beginRecords writes the first record of a source whose topic already has rows.
+func (s *scriptedSource) beginRecords() {
+	s.record.Since = time.Now().UnixNano()
+	s.open(coverage.Unrecorded, time.Unix(0, 0))
+}
+
 // closeSpan ends the newest span.
 func (s *scriptedSource) closeSpan() {
 	span := &s.record.Spans[len(s.record.Spans)-1]

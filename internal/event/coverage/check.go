@@ -25,6 +25,9 @@ type Uncovered struct {
 	Source string
 	// Before and After are the nearest covered times. Each is zero if there is none.
 	Before, After time.Time
+	// PrecedesRecords is set if no source had begun to record the table's spans by that point, so that the point may be
+	// inside the initial snapshot.
+	PrecedesRecords bool
 }
 
 // precedence lists the reasons from the least to the most significant.
@@ -68,7 +71,7 @@ func (x *Index) CheckImports(topic string, p Point) *Uncovered {
 func (x *Index) CheckCapture(topic string, heartbeats map[string]Heartbeat, p Point) *Uncovered {
 	captures := x.captures(topic, heartbeats)
 	if len(captures) == 0 {
-		return &Uncovered{Span: Span{Reason: Unrecorded}}
+		return &Uncovered{Span: Span{Reason: Unrecorded}, PrecedesRecords: true}
 	}
 	i := len(captures) - 1
 	for i > 0 && !p.Present && nanoseconds(p.Time) < captures[i].table.Since {
@@ -82,6 +85,7 @@ func (x *Index) CheckCapture(topic string, heartbeats map[string]Heartbeat, p Po
 	u := find(p, c.table, c.source, lapse)
 	if u != nil {
 		u.Source = c.table.Source
+		u.PrecedesRecords = !p.Present && nanoseconds(p.Time) < c.table.Since && !c.table.hasInitial()
 		u.setNearest(spansOf(captures), p)
 	}
 	return u
@@ -133,6 +137,11 @@ func (h Heartbeat) hasLapsed(p Point) bool {
 	return nanoseconds(p.Time) >= lapse.From || p.Present && (lapse.Reason == Unrecorded || clockWentBack)
 }
 
+// hasInitial reports whether the source that wrote a table's record has taken its initial snapshot.
+func (r Record) hasInitial() bool {
+	return slices.ContainsFunc(r.Spans, func(s Span) bool { return s.Reason == Initial })
+}
+
 // capture is what one source has recorded about a topic.
 type capture struct {
 	table, source stream
@@ -144,7 +153,7 @@ func (x *Index) captures(topic string, heartbeats map[string]Heartbeat) (all []c
 	for _, id := range x.sources[topic] {
 		c := capture{x.streams[CaptureKey(topic, id)], x.streams[SourceKey(id)], heartbeats[id]}
 		c.heartbeat.Resolved = cmp.Or(c.heartbeat.Resolved, c.source.Resolved)
-		if slices.ContainsFunc(c.table.Spans, func(s Span) bool { return s.Reason == Initial }) {
+		if c.table.hasInitial() {
 			all = nil
 		}
 		all = append(all, c)

@@ -16,8 +16,7 @@
 // A record lists its stream's open spans and the latest closed ones, and has one span that encloses all earlier ones. An
 // [Index] that has read every record knows each span exactly. After a trim, it reports the enclosing span instead.
 //
-// Earlier releases keep the records, so they need no feature level. Those releases decode the newest event of each
-// stream as a table definition, whatever its type. The payload therefore has one member, which no definition has.
+// The payload has one member, which no table definition has.
 package coverage
 
 import (

@@ -90,11 +90,14 @@ func (x *Index) TimeZone(topic string) string {
 // HasImports reports whether an import into a topic is recorded.
 func (x *Index) HasImports(topic string) bool { return x.streams[ImportKey(topic)].Sequence > 0 }
 
-// HasCapture reports whether the newest record of one of a topic's sources matches.
-func (x *Index) HasCapture(topic string, matches func(Record) bool) bool {
-	return slices.ContainsFunc(x.sources[topic], func(id string) bool {
-		return matches(x.streams[CaptureKey(topic, id)].Record)
-	})
+// ResyncedAfter reports whether a snapshot of a captured table began after an offset.
+func (x *Index) ResyncedAfter(topic string, offset uint64) bool {
+	return x.hasCapture(topic, func(s stream) bool { return s.SnapshotAfter >= offset })
+}
+
+// hasCapture reports whether the stream of one of a topic's sources matches.
+func (x *Index) hasCapture(topic string, matches func(stream) bool) bool {
+	return slices.ContainsFunc(x.sources[topic], func(id string) bool { return matches(x.streams[CaptureKey(topic, id)]) })
 }
 
 // UnfinishedImports returns the ends of the spans of a topic's unfinished imports.

@@ -66,6 +66,10 @@ var causes = map[coverage.Reason]struct{ present, past string }{
 		"source NAME has not recorded how current the table is; upgrade all nodes, and see gesta sources describe NAME",
 		"source NAME ran on an earlier release, which did not record how current the table was",
 	},
+	coverage.UnrecordedTakeover: {
+		"it may have rows of a former source, which was replaced on an earlier release; run gesta sources resync NAME",
+		"it may have had rows of a former source, which was replaced on an earlier release",
+	},
 	Unread:     {present: "this node has not read the state of source NAME yet"},
 	viewBehind: {present: "it has not caught up with source NAME"},
 	coverage.Imported: {

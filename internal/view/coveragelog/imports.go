@@ -9,7 +9,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -64,7 +63,7 @@ func (s *Shard) inferImports(ctx context.Context, topic string, t time.Time) ([]
 	var later []coverage.Span
 	if cluster, _ := s.log.Placement(router.FirstShard); cluster.CreatedLevel == 0 && began != 0 { // an earlier release ran
 		// Only an importer's marks count, because applications backdate events too.
-		later, err = s.search(ctx, topic, fallback.ImportRange{From: began})
+		later, err = s.search(ctx, topic, importRange{from: began})
 	}
 	return slices.Concat(first, late, later), err
 }
@@ -83,7 +82,7 @@ func (s *Shard) findLateWrites(ctx context.Context, topic string) (spans []cover
 		return nil, err
 	}
 	for _, end := range ends {
-		found, err := s.search(ctx, topic, fallback.ImportRange{From: end, Before: end})
+		found, err := s.search(ctx, topic, importRange{from: end, before: end})
 		if err != nil {
 			return nil, err
 		}
@@ -95,34 +94,34 @@ func (s *Shard) findLateWrites(ctx context.Context, topic string) (spans []cover
 // importSearchID identifies the search for the events of an unrecorded or unfinished import.
 type importSearchID struct {
 	topic string
-	fallback.ImportRange
+	importRange
 }
 
 // search continues a search, and returns its spans. The caller must not change them.
-func (s *Shard) search(ctx context.Context, topic string, r fallback.ImportRange) ([]coverage.Span, error) {
+func (s *Shard) search(ctx context.Context, topic string, r importRange) ([]coverage.Span, error) {
 	id := importSearchID{topic, r}
 	cached, _ := s.searches.Load(id)
-	search, _ := cached.(fallback.ImportSearch)
-	search.ImportRange = r
-	err := search.Continue(ctx, s.read, topic)
+	search, _ := cached.(importSearch)
+	search.importRange = r
+	err := search.resume(ctx, s.read, topic)
 	s.searches.Store(id, search)
-	return search.Spans, err
+	return search.spans, err
 }
 
 // firstImport is what is known about an import into a topic that was empty.
 type firstImport struct {
-	fallback.ImportEnd
+	importEnd
 	began int64
 }
 
-// inferFirstImport returns the span of such an import, unless it ended before a time. began is as for fallback.Import.
+// inferFirstImport returns the span of such an import, unless it ended before a time. began is as for importOfFirst.
 func (s *Shard) inferFirstImport(ctx context.Context, topic string, t time.Time) (_ []coverage.Span, began int64, _ error) {
 	cached, _ := s.inferredUntil.Load(topic)
 	known, _ := cached.(firstImport)
-	if known.Final && t.UnixNano() >= known.Until {
+	if known.final && t.UnixNano() >= known.until {
 		return nil, known.began, nil
 	}
-	span, began, err := fallback.Import(ctx, s.read, topic)
+	span, began, err := importOfFirst(ctx, s.read, topic)
 	if err != nil || began == 0 {
 		return nil, 0, err
 	}
@@ -130,11 +129,11 @@ func (s *Shard) inferFirstImport(ctx context.Context, topic string, t time.Time)
 	s.inspect(func() { recorded = s.index.CheckImports(topic, coverage.Point{Time: time.Unix(0, span.From)}) })
 	isRecorded := recorded != nil && recorded.Reason == coverage.Imported && !recorded.Unfinished && recorded.Until >= began
 	if span.From == span.Until || isRecorded {
-		s.inferredUntil.Store(topic, firstImport{fallback.ImportEnd{Final: true}, began})
+		s.inferredUntil.Store(topic, firstImport{importEnd{final: true}, began})
 		return nil, began, nil
 	}
-	end, err := known.Extend(ctx, s.read, topic, began, s.log.Clock.Now())
+	end, err := known.extend(ctx, s.read, topic, began, s.log.Clock.Now())
 	s.inferredUntil.Store(topic, firstImport{end, began})
-	span.Until = end.Until
+	span.Until = end.until
 	return []coverage.Span{span}, began, unlessTrimmed(err)
 }

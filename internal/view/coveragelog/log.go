@@ -5,7 +5,7 @@
 // encloses all earlier spans. The earlier records are read once, when a query first asks for a time in one of the spans.
 //
 // shard.go follows the records, heartbeats.go the sources' checkpoints, present.go, past.go, imports.go and lostrows.go
-// have the checks, and explain.go the messages.
+// have the checks, and explain.go the messages. importsearch.go recognizes the imported events that no record covers.
 package coveragelog
 
 import (

@@ -10,14 +10,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
-func (s *Shard) hasCapture(topic string, matches func(coverage.Record) bool) (found bool) {
-	s.inspect(func() { found = s.index.HasCapture(topic, matches) })
-	return found
-}
-
 // ResyncedAfter reports whether a snapshot of a captured table began after an offset. It does not block.
-func (s *Shard) ResyncedAfter(topic string, offset uint64) bool {
-	return s.hasCapture(topic, func(r coverage.Record) bool { return r.SnapshotAfter >= offset })
+func (s *Shard) ResyncedAfter(topic string, offset uint64) (found bool) {
+	s.inspect(func() { found = s.index.ResyncedAfter(topic, offset) })
+	return found
 }
 
 // ExpiredUpTo returns the highest offset that a topic has lost to a retention limit, or 0. The removal precedes end.
@@ -69,33 +65,4 @@ func (s *Shard) newestRecord(ctx context.Context, key string) (record coverage.R
 		return record, err
 	}
 	return coverage.Parse(key, e.Data)
-}
-
-// WasRecording reports whether the named source already recorded a topic's spans at a time, in Unix nanoseconds.
-func (s *Shard) WasRecording(ctx context.Context, topic, source string, at int64) (bool, error) {
-	if err := s.Refresh(ctx); err != nil {
-		return false, err
-	}
-	return s.hasCapture(topic, func(r coverage.Record) bool { return r.Source == source && r.Since <= at }), nil
-}
-
-// takeoverID identifies the search for the rows that a source has left.
-type takeoverID struct {
-	topic  string
-	offset uint64
-}
-
-// HadForeignRows returns the result of search.FindAt. It continues an earlier search for the same takeover.
-func (s *Shard) HadForeignRows(ctx context.Context, search fallback.ForeignRow, at position.Position) (bool, error) {
-	log, err := s.log.Router.Shard(s.number)
-	if err != nil {
-		return false, err
-	}
-	id := takeoverID{search.Topic, search.Takeover}
-	if earlier, known := s.searches.Load(id); known {
-		search = earlier.(fallback.ForeignRow)
-	}
-	found, err := search.FindAt(ctx, log, s.read, at)
-	s.searches.Store(id, search)
-	return found, err
 }

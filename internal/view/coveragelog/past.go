@@ -171,7 +171,9 @@ func (s *Shard) CheckVersionTimes(topic string, first, last time.Time) (u *cover
 }
 
 // CheckCapture returns why a captured table at a point may not be a state that its database had then, or nil.
-func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*coverage.Uncovered, error) {
+func (s *Shard) CheckCapture(
+	ctx context.Context, topic string, takeovers []coverage.Takeover, at Point,
+) (*coverage.Uncovered, error) {
 	end, err := s.endAfter(ctx, at.Offset)
 	if err == nil {
 		err = s.FollowCapture(ctx, topic, end)
@@ -193,7 +195,10 @@ func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*cove
 		if byTime != nil && !endsWithLastRow(byTime.Reason) {
 			return byTime
 		}
-		return s.index.CheckCapture(topic, beats, p)
+		if u := s.index.CheckCapture(topic, beats, p); u != nil {
+			return u
+		}
+		return s.index.CheckTakeovers(topic, takeovers, p)
 	})
 	if err == nil && u == nil && at.Time.IsZero() {
 		return s.checkWholeCommit(ctx, at.Position)

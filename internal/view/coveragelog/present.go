@@ -54,3 +54,10 @@ func (s *Shard) CheckPresent(topic string, offset uint64, isEnd bool) *coverage.
 	}
 	return u
 }
+
+// CheckPresentTakeovers returns the result of coverage.Index.CheckTakeovers for the present at an offset. Call
+// CheckPresent first. It does not block.
+func (s *Shard) CheckPresentTakeovers(topic string, takeovers []coverage.Takeover, offset uint64) (u *coverage.Uncovered) {
+	s.inspect(func() { u = s.index.CheckTakeovers(topic, takeovers, coverage.Point{Offset: offset, Present: true}) })
+	return u
+}

@@ -25,7 +25,7 @@ type Shard struct {
 	updating chan struct{}
 	// inferredUntil caches the firstImport of each topic.
 	inferredUntil sync.Map
-	// searches has the progress of the other searches of package fallback.
+	// searches has each importSearch, by its importSearchID.
 	searches sync.Map
 
 	mu sync.RWMutex

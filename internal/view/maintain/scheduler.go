@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/view/tables"
 )
 
@@ -36,7 +35,6 @@ type laneState struct {
 	caveat      *tables.Caveat // the last that watchSources has found, or nil
 	// expiryChecked is the last removal record that watchExpiry has examined.
 	expiryChecked uint64
-	foreignRow    fallback.ForeignRow
 }
 
 // startNewTables starts a runner for each lane that has none, and forgets the lanes of dropped tables. The caller holds

@@ -27,9 +27,6 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 		if err := r.watchExpiry(ctx, m, end); err != nil {
 			return err
 		}
-		if err := r.followTakeover(ctx, m); err != nil {
-			return err
-		}
 		if err := m.Capture.Coverage.FollowCapture(ctx, m.Plan.Topic, end); err != nil {
 			return err
 		}

@@ -44,11 +44,6 @@ func (r *runner) followDefinitions(ctx context.Context, m member, offset uint64)
 		var newest *rowmap.Layout
 		newest, log.problem = rowmap.LayoutOf(log.versions)
 		if log.problem == nil {
-			if failed := r.watchTakeover(ctx, m, newest); failed != nil {
-				m.Capture.IsExamined.Store(false) // until watchSources has completed the search
-				m.lane.caveat = nil
-				err = errors.Join(err, failed)
-			}
 			m.Capture.NewestLayout.Store(newest)
 			r.scheduler.wakeReconciler()
 		}

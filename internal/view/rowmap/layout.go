@@ -33,7 +33,7 @@ type Layout struct {
 	// Origins lists the columns that were added later, or whose type has changed.
 	Origins []ColumnOrigin `json:"origins,omitempty"`
 	// Takeovers lists the changes of the source's name, newest first.
-	Takeovers []Takeover `json:"takeovers,omitempty"`
+	Takeovers []coverage.Takeover `json:"takeovers,omitempty"`
 }
 
 // SourceColumn is a column of a captured table.
@@ -207,17 +207,10 @@ func originsOf(versions []TableVersion) (origins []ColumnOrigin) {
 	return origins
 }
 
-// Takeover is the definition with which a table's source has replaced one of another name.
-type Takeover struct {
-	Source string `json:"source"`
-	Offset uint64 `json:"offset"`
-	Time   int64  `json:"time"`
-}
-
-func takeoversOf(versions []TableVersion) (all []Takeover) {
+func takeoversOf(versions []TableVersion) (all []coverage.Takeover) {
 	for i := len(versions) - 1; i > 0; i-- {
-		if versions[i].Source != versions[i-1].Source {
-			all = append(all, Takeover{versions[i].Source, versions[i].Offset, versions[i].Recorded})
+		if v := versions[i]; v.Source != versions[i-1].Source {
+			all = append(all, coverage.Takeover{Source: v.Source, Offset: v.Offset, Time: v.Recorded})
 		}
 	}
 	return all

@@ -22,14 +22,8 @@ type Capture struct {
 	NewestLayout atomic.Pointer[rowmap.Layout]
 	// ExpiredUpTo is the highest offset that the topic has lost to a retention limit, or 0.
 	ExpiredUpTo atomic.Uint64
-	// HasForeignRows is set if the table has rows that a source of another name has left.
-	HasForeignRows atomic.Bool
-	// IsExamined is set once a runner has determined ExpiredUpTo and HasForeignRows, which are not stored.
+	// IsExamined is set once a runner has determined ExpiredUpTo, which is not stored.
 	IsExamined atomic.Bool
-	// CleanTakeover is the newest value for Cursor.CleanTakeover, or nil.
-	CleanTakeover atomic.Pointer[CleanTakeover]
-	// HasInitialRows is set once a query has found that the table has all rows of an unrecorded initial snapshot.
-	HasInitialRows atomic.Bool
 }
 
 // SourceOf returns the source that captures the table of a layout. It needs no lock.
@@ -64,7 +58,10 @@ func (t *Table) SourceCaveat(offset uint64, isEnd bool) Caveat {
 		return Caveat{}
 	}
 	r, exists := t.SourceOf(l)
-	u := cmp.Or(t.Capture.Coverage.CheckPresent(t.Plan.Topic, offset, isEnd), t.checkTakeover(l, offset))
+	u := t.Capture.Coverage.CheckPresent(t.Plan.Topic, offset, isEnd)
+	if u == nil && len(l.Takeovers) > 0 {
+		u = t.Capture.Coverage.CheckPresentTakeovers(t.Plan.Topic, l.Takeovers, offset)
+	}
 	// Two views of one topic share its records. After a restart, the first one's runner may have read them before the
 	// second has found its expired rows. A query of the second would then not warn.
 	if u == nil && !t.Capture.IsExamined.Load() {
@@ -119,18 +116,4 @@ func (t *Table) hasExpiredRows() bool {
 type CleanTakeover struct {
 	Takeover uint64 `json:"takeover"`
 	Since    uint64 `json:"since"`
-}
-
-// IsClean reports whether a takeover is known to have left no rows at an offset.
-func (c *Capture) IsClean(o rowmap.Takeover, offset uint64) bool {
-	clean := c.CleanTakeover.Load()
-	return clean != nil && clean.Takeover == o.Offset && clean.Since <= offset
-}
-
-// checkTakeover returns a finding if the table has rows at an offset that an unrecorded takeover has left, or nil.
-func (t *Table) checkTakeover(l *rowmap.Layout, offset uint64) *coverage.Uncovered {
-	if !t.Capture.HasForeignRows.Load() || len(l.Takeovers) == 0 || offset < l.Takeovers[0].Offset {
-		return nil
-	}
-	return &coverage.Uncovered{Span: coverage.Span{Reason: coverage.ForeignRows}}
 }
