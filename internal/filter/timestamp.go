@@ -1,9 +1,6 @@
 package filter
 
 import (
-	"slices"
-
-	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/decls"
 	"cel.dev/cel-go/common/overloads"
 	"cel.dev/cel-go/common/types"
@@ -21,12 +18,4 @@ func toTimestamp(args ...ref.Val) ref.Val {
 		return v.ConvertToType(types.TimestampType)
 	}
 	return decls.MaybeNoSuchOverload(overloads.TypeConvertTimestamp, args...)
-}
-
-// ParsesTimes reports whether the expression converts a value other than a literal to a timestamp.
-func (x *Value) ParsesTimes() bool {
-	calls := ast.MatchDescendants(ast.NavigateAST(x.tree), ast.FunctionMatcher(overloads.TypeConvertTimestamp))
-	return slices.ContainsFunc(calls, func(call ast.NavigableExpr) bool {
-		return call.AsCall().Args()[0].Kind() != ast.LiteralKind
-	})
 }

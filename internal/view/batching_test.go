@@ -41,7 +41,7 @@ func (m *member) rows(sql string, views ...string) (rows []string) {
 }
 
 func (m *member) hasHiddenTables() bool {
-	return m.rows(`select id from "@tables" where definition ->> 'resource' = ''`) != nil
+	return m.rows(`select id from "@tables" where definition = '{}'`) != nil
 }
 
 // awaitBatches waits until no table is being built, indexed or dropped.

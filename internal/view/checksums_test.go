@@ -194,39 +194,3 @@ func TestExpiryAndDropsDoNotEndReaders(t *testing.T) {
 		c.Await("the data has left the files", func() bool { return n.filesContain("a-secret") == nil })
 	})
 }
-
-// A directory in place of the checksums keeps them from being saved.
-func TestErasureWaitsForChecksums(t *testing.T) {
-	withCluster(t, 1, func(t *testing.T, c *cluster) {
-		n := c.members[0]
-		c.apply("{kind: view, name: v, topic: t, types: [Set]}")
-		c.put("t", "kept", "Set", "1")
-		c.put("t", "erased", "Ignored", "1")
-		n.want("v", "select key from v", "kept")
-		path := n.store.Catalog().Path
-		n.Stop()
-		data, err := os.ReadFile(path)
-		c.must(err)
-		copy(data[pages.PageBytes+100:], "a-secret") // in the unallocated space of @file
-		c.must(errors.Join(os.WriteFile(path, data, 0o600), os.Remove(pages.SumsPath(path))))
-		conn, err := sqlite.OpenReadOnly(path) // so that the node finds the layer open
-		c.must(errors.Join(err, os.Mkdir(pages.SumsPath(path), 0o700)))
-		n.Start()
-		c.must(conn.Close())
-
-		c.must(c.eraseNow("t", "erased"))
-		wait(5 * time.Second)
-		if state := c.erasureState("t", "erased"); state != "removed" {
-			t.Errorf("the erasure is %s while pages are pending", state)
-		}
-		rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, Stale: true}, "select key from v")
-		if err != nil || len(rows) != 1 {
-			t.Errorf("while pages are pending, got %v, %v", rows, err)
-		}
-		c.must(os.Remove(pages.SumsPath(path)))
-		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "erased") == "erased" })
-		if n.filesContain("a-secret") != nil || n.pageLayer().Pending() > 0 || n.store.Catalog().Path != path {
-			t.Error("want the same file, with checksums and without erased data")
-		}
-	})
-}

@@ -1,7 +1,6 @@
 package view_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -96,10 +95,6 @@ func (s countedStates) intercept(key string, got statebatch.Result) statebatch.R
 	s.m.loads.Add(1)
 	if err := s.m.stateFailure.Load(); err != nil && key == "bad" {
 		return statebatch.Result{Err: *err}
-	}
-	if got.State != nil && s.m.lacksMarks.Load() {
-		got.State = new(*got.State)
-		got.State.Data = bytes.TrimSpace(got.State.Data)
 	}
 	return got
 }

@@ -60,9 +60,6 @@ type member struct {
 	loads atomic.Int64
 	// stateDelay is added to the time that each of them takes.
 	stateDelay atomic.Int64
-	// hasLegacyPeer simulates a member that runs an earlier release.
-	hasLegacyPeer atomic.Bool
-	lacksMarks    atomic.Bool // states arrive as from a node of release 0.5
 	// batching takes effect at the next start.
 	batching maintain.Batching
 	// mapped counts the events that the views have evaluated.

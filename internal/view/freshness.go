@@ -62,10 +62,6 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, tables.FoldCheckReason
 		case t.IsForeign() || (n.demand.Marks != nil && !t.IsValid()):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
-		case v.exact && t.Capture.NewestLayout.Load().LacksSourceTypes():
-			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
-		case v.exact && s.isConvertingSearch(t):
-			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
 		case v.exact && source.Unread && t.Cause() == nil:
 			v.waitFor, v.obstacle = t, "the state of its source is being read"
 		}
@@ -152,12 +148,6 @@ func (n *Snapshot) hurry(v *verdict) {
 			n.store.waiters.RecordWait()
 		}
 	}
-}
-
-// isConvertingSearch reports whether a table's full-text index of an earlier release is being replaced. If that fails,
-// the old index serves queries.
-func (s *Store) isConvertingSearch(t *tables.Table) bool {
-	return t.HasOutdatedSearch() && cmp.Or(s.tables.Outcome.Failure, t.IndexingFailure(), s.o.CheckSpace()) == nil
 }
 
 // trailsItsSource reports whether a captured table is behind another of the query's tables that has the same source. Each

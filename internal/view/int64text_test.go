@@ -3,7 +3,6 @@ package view_test
 import (
 	"math"
 	"testing"
-	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
@@ -20,7 +19,7 @@ const int64Views = `
 ---
 {kind: view, name: other, topic: account, with_state: true, columns: {v: 'state.sum == "0" ? "text" : "number"'}}`
 
-func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
+func TestInt64OfStateAlsoActsAsText(t *testing.T) {
 	type message = *gestav1.EntityState // any message with a uint64
 	tab := &client.Entity[message, message, message]{
 		Kind: "tab", New: func() message { return &gestav1.EntityState{} },
@@ -40,28 +39,15 @@ func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
 			_, err := tab.Send(t.Context(), c.db, key, &gestav1.EntityState{Revision: value}, "")
 			c.must(err)
 		}
-		want := func(compared, joined, copied, other string) {
-			t.Helper()
-			wait(15 * time.Second) // the handlers attach again
-			c.awaitReady()
-			for name, rows := range map[string]string{"compared": compared, "joined": joined, "copied": copied, "other": other} {
-				n.want(name, "select group_concat(v order by key) from "+name, rows)
-			}
+		for name, rows := range map[string]string{
+			"compared": "settled,open", "joined": "#0,#18446744073709551615", "copied": "0,18446744073709551615",
+			"typed": "0,18446744073709551615", "other": "number",
+		} {
+			n.want(name, "select group_concat(v order by key) from "+name, rows)
 		}
-		const copied = "0,18446744073709551615"
-		const joined = "#0,#18446744073709551615"
-		want("settled,open", joined, copied, "number")
 
-		n.editFile(`update "@tables" set progress = json_remove(progress, '$.int64_text', '$.int64_columns');
-			update typed set v = 'kept';
-			update "@tables" set progress = json_set(progress, '$.errors', 2) where definition ->> 'name' = 'joined';
-			update joined set v = null, _error = '{"v":"no such overload"}';
-			update compared set v = 'open'; update copied set v = 'kept'; update other set v = 'kept'`)
-		want("settled,open", joined, copied, "kept")
-		n.want("typed", "select distinct v from typed", "kept")
-
-		n.editFile(`update compared set v = 'kept'`)
-		want("kept,kept", joined, copied, "kept")
+		n.Stop()
+		n.Start()
 		table := n.store.Catalog().Tables["copied"]
 		for i, column := range table.Columns {
 			got, onlyNumbers := table.HasInt64(i)
@@ -72,12 +58,5 @@ func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
 				t.Errorf("HasInt64 of %s after a restart: got %t, want %t", column.Name, got, want)
 			}
 		}
-
-		// A node of release 0.5 supplies the states for a build, and is then upgraded.
-		n.lacksMarks.Store(true)
-		n.editFile(`update "@tables" set definition = json_set(definition, '$.schemas', 1) where definition ->> 'name' = 'compared'`)
-		want("open,open", joined, copied, "kept")
-		n.lacksMarks.Store(false)
-		want("settled,open", joined, copied, "kept")
 	})
 }

@@ -1,14 +1,13 @@
 package view_test
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-func TestExistingViewGetsTheIndexOfNumericKeys(t *testing.T) {
+func TestViewHasAnIndexOfNumericKeys(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.members[0]
 		c.apply("{kind: view, name: v, topic: t}")
@@ -22,45 +21,27 @@ func TestExistingViewGetsTheIndexOfNumericKeys(t *testing.T) {
 		index := sqlite.Quote(names[0])
 		sql := "select key from v indexed by " + index + " where key = cast(key as numeric) and cast(key as numeric) = 7"
 		n.want("v", sql, "007")
-		path := n.store.Catalog().Path
-		n.Crash()
-		db, err := sqlite.Open(path)
-		c.must(err)
-		c.must(errors.Join(db.Exec("drop index "+index), db.Close()))
-		n.Start()
-		c.awaitReady()
-		n.want("v", sql, "007")
-		if n.store.Catalog().Path != path {
-			t.Error("the view was rebuilt")
-		}
 	})
 }
 
-func TestTextColumnsSurviveRestartsAndUpgrades(t *testing.T) {
+func TestTextColumnsSurviveARestart(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.members[0]
 		c.apply("{kind: view, name: v, topic: t, columns: {text: data.a, mixed: data.b}}")
 		c.put("t", "1", "Set", `{"a": "1", "b": 1}`)
 		c.put("t", "2", "Set", `{"b": "2"}`)
 		n.want("v", "select count(*) from v", "2")
-		const asEarlierRelease = `update "@tables" set progress = json_remove(progress, '$.text_columns', '$.text_notations')`
-		for _, change := range []string{"select 1", asEarlierRelease, "select 1"} {
-			path := n.store.Catalog().Path
-			n.Crash()
-			db, err := sqlite.Open(path)
-			c.must(err)
-			c.must(errors.Join(db.Exec(change), db.Close()))
-			n.Start()
-			n.want("v", "select count(*) from v", "2")
-			v := n.store.Catalog().Tables["v"]
-			notations := map[string]sqlite.Notations{"text": sqlite.AsNumeral, "mixed": sqlite.AsNumber | sqlite.AsNumeral}
-			for i, column := range v.Columns {
-				if got, want := v.Notations(i), notations[column.Name]; got != want {
-					t.Errorf("after %s, %s has the notations %03b, want %03b", change, column.Name, got, want)
-				}
-				if got := v.HasOnlyText(i); got != (column.Name == "text") {
-					t.Errorf("after %s, HasOnlyText is %t for %s", change, got, column.Name)
-				}
+		n.Stop()
+		n.Start()
+		n.want("v", "select count(*) from v", "2")
+		v := n.store.Catalog().Tables["v"]
+		notations := map[string]sqlite.Notations{"text": sqlite.AsNumeral, "mixed": sqlite.AsNumber | sqlite.AsNumeral}
+		for i, column := range v.Columns {
+			if got, want := v.Notations(i), notations[column.Name]; got != want {
+				t.Errorf("%s has the notations %03b, want %03b", column.Name, got, want)
+			}
+			if got, want := v.HasOnlyText(i), column.Name == "text"; got != want {
+				t.Errorf("HasOnlyText of %s is %t, want %t", column.Name, got, want)
 			}
 		}
 	})

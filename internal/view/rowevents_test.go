@@ -47,23 +47,6 @@ func TestRefusalInOtherViews(t *testing.T) {
 	})
 }
 
-func TestEarlierTableOfRowEventsIsRebuilt(t *testing.T) {
-	withCluster(t, 1, func(t *testing.T, c *cluster) {
-		n := c.members[0]
-		c.apply("{kind: view, name: users, topic: users, columns: {name: data.after.name}}\n---\n" +
-			"{kind: view, name: plain, topic: users, columns: {name: data.name}}")
-		c.put("users", "1", "RowRead", `{"after":{"name":"ann"},"name":"ann"}`)
-		c.awaitReady()
-		n.want("users", "select name from users", "ann")
-		n.want("plain", "select name from plain", "ann")
-		n.editFile(`update "@tables" set progress = json_remove(progress, '$.corrected');
-			update users set name = 'stale'; update plain set name = 'kept'`)
-		c.awaitReady()
-		n.want("users", "select name from users", "ann")
-		n.want("plain", "select name from plain", "kept")
-	})
-}
-
 func TestCapturedViewWaitsForDefinition(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.apply("{kind: view, name: users, topic: users, captured: true, indexes: [[name]]}")

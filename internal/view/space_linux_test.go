@@ -36,10 +36,6 @@ func TestDroppedTablesReturnTheirSpace(t *testing.T) {
 		n.want("large", "select sum(length(data ->> 'text')) from large", fmt.Sprint(size))
 		c.must(c.db.DeleteResource(t.Context(), "view", "large"))
 		awaitSpace(size / 4)
-
-		// An earlier release leaves the free pages allocated.
-		n.editFile("pragma secure_delete = on; create table old as select randomblob(2 << 20); drop table old")
-		awaitSpace(size / 4)
 		n.want("small", "select count(*) from small", "64")
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
@@ -111,11 +110,10 @@ func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gest
 	views, _, _ := r.o.Meta.Resources(resource.KindView)
 	list := &gestav1.ListViewsResponse{}
 	defaults := tables.DefaultViews(views, r.o.States)
-	measuredBy := measureDeadline(ctx)
 	for i := range views {
 		view := &views[i]
 		if name := listedName(view, defaults, q.GetName()); name != "" {
-			status := r.status(ctx, view, measuredBy)
+			status := r.status(ctx, view)
 			status.View = name
 			list.Views = append(list.Views, status)
 		}
@@ -196,15 +194,16 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *tables.
 	return m, serving
 }
 
-func (r *reporter) status(ctx context.Context, view *resource.Resource, measuredBy time.Time) *gestav1.ViewStatus {
+func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1.ViewStatus {
 	m, serving := r.state(view)
 	if serving == nil {
 		return m
 	}
-	r.addUsage(ctx, m, serving, measuredBy)
+	m.ErrorRows = r.tables.CountErrors(ctx, serving)
 	var reached position.List
 	var source tables.Caveat
 	r.tables.Inspect(func() {
+		m.Rows, m.SizeBytes = serving.Size()
 		reached = positionOf(serving)
 		source = serving.CurrentCaveat(nil)
 	})
@@ -222,34 +221,4 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource, measured
 		m.Position = reached.String()
 	}
 	return m
-}
-
-// measureWait is how long a listing waits on each node for the sizes of an earlier release's tables.
-const measureWait = 4 * time.Second
-
-// measureDeadline returns until when a listing waits for sizes. It leaves time for the other nodes to do the same.
-func measureDeadline(ctx context.Context) time.Time {
-	wait := measureWait
-	if deadline, ok := ctx.Deadline(); ok {
-		wait = min(wait, time.Until(deadline)/2)
-	}
-	return time.Now().Add(wait)
-}
-
-// addUsage adds the size of a table to its status. It reads only the rows with errors.
-func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *tables.Table, measuredBy time.Time) {
-	wait, cancel := context.WithDeadline(ctx, measuredBy)
-	defer cancel()
-	err := r.tables.Await(wait, func() func() error {
-		rows, bytes, isKnown := t.MeasuredSize()
-		if !isKnown {
-			return wait.Err
-		}
-		m.Rows, m.SizeBytes = rows, bytes
-		return nil
-	})
-	if err != nil {
-		m.Warnings = append(m.Warnings, "its rows and size are reported as 0 until this node has counted them")
-	}
-	m.ErrorRows = r.tables.CountErrors(ctx, t)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view"
-	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // pinnedView returns the view vN, which has the sums in state version N.
@@ -154,37 +153,6 @@ func TestBuildWithoutHandlerAvoidsOlderSnapshots(t *testing.T) {
 		c.awaitReady()
 		n.want("balances", "select sum from balances where texts is not null", "10")
 	})
-}
-
-// TestTablesOfPreviousRelease rewrites the progress as 32ad92ea stored it, with only the lowest state version. Whatever
-// that is, a row may come from a higher version that was rolled back.
-func TestTablesOfPreviousRelease(t *testing.T) {
-	for _, oldest := range []int{1, 2} {
-		withCluster(t, 1, func(t *testing.T, c *cluster) {
-			n := c.members[0]
-			stop := c.serve(accounts(1, 2, 1))
-			c.apply(balancesView)
-			c.deposit("ann", 1, "")
-			n.wantSums("balances", "", "1")
-			stop()
-			path := n.store.Catalog().Path
-			n.Stop()
-			conn, err := sqlite.Open(path)
-			c.must(err)
-			c.must(conn.Exec(`update "@tables" set progress = json_set(json_remove(progress, '$.state_versions'), '$.oldest_state', ?)`, oldest))
-			c.must(conn.Exec("update balances set sum = null"))
-			c.must(conn.Close())
-
-			n.loads.Store(0)
-			n.Start()
-			c.serve(accounts(1, 2, 1))
-			c.awaitReady()
-			n.wantSums("balances", "", "1")
-			if loads := n.loads.Load(); loads != 1 {
-				t.Errorf("a table with states since version %d loaded %d of them again, want 1", oldest, loads)
-			}
-		})
-	}
 }
 
 // TestDeployments deploys version 1, both, 2, both and 1 again while nodes crash and leaders move. Version N multiplies

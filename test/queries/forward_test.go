@@ -41,8 +41,8 @@ type growingCluster struct {
 type builder struct {
 	*fixture
 	paused atomic.Bool
-	// isOld makes the node refuse forwarded queries, as release 0.5 does. received counts them.
-	isOld    atomic.Bool
+	// refuses makes the node refuse forwarded queries, as one without views does. received counts them.
+	refuses  atomic.Bool
 	received atomic.Int64
 	// asksLeader makes the node obtain positions from the leader, although it reads from its own replica.
 	asksLeader atomic.Bool
@@ -101,7 +101,7 @@ func (b *builder) receive(method string) error {
 		return nil
 	}
 	b.received.Add(1)
-	if b.isOld.Load() {
+	if b.refuses.Load() {
 		return errs.New(errs.Unsupported, "unknown method")
 	}
 	return nil
@@ -235,7 +235,7 @@ func TestQueryWaitsIfNoNodeCanAnswer(t *testing.T) {
 			t.Errorf("the nodes received %s queries, want 4 0 2", got)
 		}
 
-		c.first.isOld.Store(true)
+		c.first.refuses.Store(true)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := must(caller.queries.Query(ctx, &gestav1.QueryRequest{Sql: titleOfLoan}))(t).Recv()

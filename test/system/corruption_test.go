@@ -46,7 +46,7 @@ func (s *system) corruptViews(what string) {
 	}
 	synctest.Wait() // until nothing writes to the files
 	if what == "sums" {
-		s.flipBits(what, filepath.Join(dir, "*.sums"), 4)
+		s.flipBits(what, filepath.Join(dir, "*.crc"), 4)
 	} else {
 		s.flipBits(what, filepath.Join(dir, "*.db"), 4096)
 		s.flipBits(what, filepath.Join(dir, "*.db-wal"), 4096)

@@ -32,7 +32,7 @@ func (n *Node) captureViews() (revert func() error) {
 		database, databaseErr := os.ReadFile(path)
 		wal, walErr := os.ReadFile(path + "-wal")
 		shm, shmErr := os.ReadFile(path + "-shm")
-		sumsPath := strings.TrimSuffix(path, ".db") + ".sums"
+		sumsPath := strings.TrimSuffix(path, ".db") + ".crc"
 		sums, sumsErr := os.ReadFile(sumsPath)
 		err = errors.Join(err, databaseErr, walErr, shmErr, sumsErr)
 		durable[sumsPath] = sums

@@ -9,7 +9,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cli/command"
-	"github.com/gesta-db/gesta/internal/cli/display"
 	"github.com/gesta-db/gesta/internal/inspect"
 	"github.com/gesta-db/gesta/internal/view/pages"
 )
@@ -45,9 +44,9 @@ func checkViews(a *command.App, r *inspect.Report) error {
 			message := c.Problem + "; the views will read its events from the log again"
 			r.Findings = append(r.Findings, inspect.Finding{File: c.File, Offset: c.Offset, Message: message, Doubtful: true})
 		}
-		if found.Pending > 0 {
-			a.Note("%s of the views could not be checked; the node adds the missing checksums at its next start",
-				display.Count(uint64(found.Pending), "page"))
+		if found.Unchecked {
+			a.Note("%s was not checked, because it has no checksums of this release; "+
+				"the node will delete it at its next start, and rebuild its views from the log", filepath.Join(dir, name))
 		}
 	}
 	return nil

@@ -16,8 +16,8 @@ import (
 
 const (
 	// format is the version of the file's layout and of the way in which events become rows. A file of another format
-	// is rebuilt.
-	format = 1
+	// is rebuilt, so a correction of the rows raises it, and needs no repair of existing tables.
+	format = 2
 	// CheckpointBytes is the size of the write-ahead log from which it is copied into the file.
 	CheckpointBytes = 16 << 20
 	// cachePages is the size of the cache that queries share. The advice on a node's memory includes it.

@@ -30,7 +30,6 @@ func (b *Backlog) IsComplete() bool { return b.UpTo >= b.Required }
 // with its UpTo and Required.
 func (f *Feed) Backlog(ctx context.Context, shard uint32, after, required uint64) (Backlog, error) {
 	b := Backlog{UpTo: after, Required: required, Lists: map[uint64]*event.Offsets{}}
-	replicas := f.Replicas(shard)
 	for size := 0; !b.IsComplete() && size < maxBacklogBytes; {
 		next, err := ask(ctx, f, methodRemovals, nextRemovals, request{Shard: shard, After: b.UpTo})
 		if err != nil {
@@ -51,13 +50,6 @@ func (f *Feed) Backlog(ctx context.Context, shard uint32, after, required uint64
 		b.UpTo = next.UpTo
 		for _, later := range r.ListRefs { // the next request may reach a replica that lacks them
 			b.Required = max(b.Required, later.Removal)
-		}
-		if next.Term == 0 { // releases up to 0.5 do not report the later lists, so any record may have one
-			newest, err := replicas.NewestRemoval(ctx)
-			if err != nil {
-				return b, err
-			}
-			b.Required = max(b.Required, newest)
 		}
 	}
 	return b, nil

@@ -11,19 +11,15 @@ import (
 
 // Record 30 repeats the list of record 10, so the first replica skips that one. The reader knows only of record 20.
 func TestBacklogReachesARepeatedList(t *testing.T) {
-	response := func(upTo, term uint64, later ...event.RemovalListRef) removals {
-		return removals{Record: event.AppendRemoval(nil, &event.Removal{ListRefs: later}), UpTo: upTo, Term: term}
+	response := func(upTo uint64, later ...event.RemovalListRef) removals {
+		return removals{Record: event.AppendRemoval(nil, &event.Removal{ListRefs: later}), UpTo: upTo}
 	}
 	repeated := event.RemovalListRef{Segment: 1, Removal: 30}
 	for name, responses := range map[string][]removals{
-		"current release":        {response(20, 1, repeated), response(30, 1)},
-		"release 0.5":            {response(20, 0), response(30, 0)},
-		"lagging second replica": {response(20, 1, repeated), response(25, 1), response(30, 1)},
+		"one replica":            {response(20, repeated), response(30)},
+		"lagging second replica": {response(20, repeated), response(25), response(30)},
 	} {
-		send := func(_ context.Context, method string, _ []byte) ([]byte, error) {
-			if method == "views/end" {
-				return json.Marshal(Mark{Removal: 30})
-			}
+		send := func(_ context.Context, _ string, _ []byte) ([]byte, error) {
 			next := responses[0]
 			responses = responses[1:]
 			return json.Marshal(next)

@@ -51,7 +51,7 @@ type request struct {
 type removals struct {
 	Record []byte `json:"record"` // encoded by event.AppendRemoval
 	UpTo   uint64 `json:"up_to"`
-	// Term is no lower than the Raft term of the removal that the record's topics reflect. Earlier releases omit it.
+	// Term is no lower than the Raft term of the removal that the record's topics reflect.
 	Term uint64 `json:"term,omitempty"`
 }
 

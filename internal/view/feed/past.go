@@ -29,7 +29,7 @@ func locate(ctx context.Context, r Replica, q request) (Location, error) {
 }
 
 // Removed summarizes, for each topic that has any, the events that a shard has removed. term is the Raft term of the
-// newest removal, or 0 if there is none or the replica runs an earlier release.
+// newest removal, or 0 if there is none.
 func (f *Feed) Removed(ctx context.Context, shard uint32) (topics []event.TopicRemoval, term uint64, err error) {
 	if _, err := f.End(ctx, shard, false); err != nil {
 		return nil, 0, err

@@ -38,7 +38,7 @@ func FindBuild(builds []*Build, x Index) *Build {
 }
 
 // Start creates the hidden table, and the triggers that list the sort keys of changed rows. They are temporary, so
-// neither a later run nor an earlier release sees them.
+// a later run does not see them.
 func (b *Build) Start(db *dbfile.Conn, n Names) (err error) {
 	source, key, changed := b.Index.Source(n), b.Index.sortKey(), InternalName(b.Hidden, " unindexed")
 	if err := b.Index.createHidden(db, b.Hidden); err != nil {

@@ -7,7 +7,6 @@
 //
 // It guarantees the following:
 //
-//   - The name and the text of an index's definition are the same in every release, because earlier ones parse them.
 //   - An index that is being built has no entry of a deleted row after any commit, so an erasure need not wait for it.
 //   - Counts contain no values.
 package indexes

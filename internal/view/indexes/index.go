@@ -36,8 +36,6 @@ type Table struct {
 type Index interface {
 	// Source returns the quoted name of the indexed table.
 	Source(n Names) string
-	// IsStored reports whether the file has the index in the form that this release creates.
-	IsStored(db *dbfile.Conn, n Names) (bool, error)
 	// Create indexes all rows at once.
 	Create(db *dbfile.Conn, n Names) error
 	// Drop removes the index. It leaves the objects that may be large to dropObject.
@@ -78,7 +76,7 @@ func (t Table) All(spec *resource.View) (all []Index) {
 		all = append(all, Without([]Index{x}, all)...)
 	}
 	if len(spec.Search) > 0 {
-		all = append(all, searchIndex{columns: spec.Search, tableColumns: t.Columns})
+		all = append(all, searchIndex{columns: spec.Search})
 	}
 	return all
 }

@@ -7,19 +7,15 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
-	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // searchStepBytes limits the text that one statement of a build indexes, unless it is that of one row.
 const searchStepBytes = 64 << 10
 
-const tokenizerOption = "tokenize = " + sqlite.Tokenizer
-
 // searchIndex implements Index for the full-text table. A build fills a second one, and then renames it.
 type searchIndex struct {
-	columns      []string
-	tableColumns []rowmap.Column // those of the indexed table
+	columns []string
 }
 
 // IsSearch reports whether an index is a full-text index.
@@ -33,13 +29,6 @@ func (x searchIndex) id() string { return "search " + sqlite.QuoteList(x.columns
 func (x searchIndex) Source(n Names) string { return n.Rows }
 
 func (x searchIndex) sortKey() []string { return []string{"rowid"} }
-
-// IsStored returns false for an index that an earlier release built with SQLite's own tokenizer.
-func (x searchIndex) IsStored(db *dbfile.Conn, n Names) (bool, error) {
-	const sql = "select instr(sql, ?) from sqlite_schema where name = ?"
-	at, err := db.Integer(sql, tokenizerOption, sqlite.Unquote(n.Search))
-	return at > 0, err
-}
 
 func (x searchIndex) Create(db *dbfile.Conn, n Names) error {
 	return db.Raw().Exec(x.declare(n.Search) + copyToSearch(n.Rows, n.Search, x.columns) + ";" + x.triggers(n))
@@ -74,9 +63,8 @@ func (x searchIndex) Drop(db *dbfile.Conn, n Names, dropObject DropFunc) error {
 	return dropObject("table", n.Search)
 }
 
-// createHidden also creates the table of rows that an earlier release expects.
 func (x searchIndex) createHidden(db *dbfile.Conn, hidden int64) error {
-	return db.Raw().Exec(x.declare(hiddenSearch(hidden)) + rowmap.CreateTable(InternalName(hidden, ""), x.tableColumns))
+	return db.Raw().Exec(x.declare(hiddenSearch(hidden)))
 }
 
 func (x searchIndex) adopt(db *dbfile.Conn, n Names, hidden int64) error {
@@ -142,7 +130,7 @@ func CreateSearch(search string, columns []string) string {
 	if !slices.Contains(columns, "key") {
 		declared += ", key unindexed"
 	}
-	return "create virtual table " + search + " using fts5(" + declared + ", " + tokenizerOption + ")"
+	return "create virtual table " + search + " using fts5(" + declared + ", tokenize = " + sqlite.Tokenizer + ")"
 }
 
 // copyToSearch returns the statement that adds all rows to the full-text table.

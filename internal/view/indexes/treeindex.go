@@ -54,8 +54,7 @@ func (t Table) trees(configured [][]string, ofHistory bool) []treeIndex {
 	return all
 }
 
-// statement returns the SQL that adds the index to the table with a quoted name. Earlier releases
-// parse the stored text after a rollback, so its spacing must not change.
+// statement returns the SQL that adds the index to the table with a quoted name.
 func (x treeIndex) statement(table string) string {
 	kind := "index"
 	if x.unique {
@@ -90,11 +89,6 @@ func (x treeIndex) sortKey() []string {
 		key = append(key, strings.Split(validity, ", ")...)
 	}
 	return append(key, "rowid")
-}
-
-func (x treeIndex) IsStored(db *dbfile.Conn, _ Names) (bool, error) {
-	columns, err := db.Integer("select count(*) from pragma_index_info(?)", sqlite.Unquote(x.name))
-	return columns > 0, err
 }
 
 func (x treeIndex) Create(db *dbfile.Conn, n Names) error {

@@ -161,7 +161,6 @@ func (r *Reconciler) install(w *tables.Writer, all []*tables.Table) {
 	newBatcher := func(wake chan struct{}) *batcher {
 		return &batcher{o: r.o, file: f, erasureWaits: erasureWaits, wake: wake}
 	}
-	f.Go(func(ctx context.Context) { f.AdoptPages(ctx, r.o.Logger) })
 	f.Go((&wiper{o: r.o, writer: w, file: f, erasureWaits: erasureWaits}).run)
 	f.Go(func(ctx context.Context) { runAnalyzer(ctx, w, r.o.Logger) })
 	f.Go(indexer{batcher: newBatcher(r.wakeIndexer), reconcile: r.wake}.run)

@@ -187,11 +187,6 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if r.hasDueRemovals(m, end) {
 		return false, r.applyRemovals(ctx, m, end)
 	}
-	if m.Capture.NewestLayout.Load().LacksSourceTypes() && !m.Dirty {
-		if err := r.loadSourceTypes(ctx, m); err != nil {
-			return false, err
-		}
-	}
 	if m.Dirty {
 		err = r.recompute(ctx, m)
 	} else {
@@ -305,14 +300,9 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*tables.Upda
 			records = append(records, e)
 		}
 	}
-	initial, err := r.inferInitialSnapshot(ctx, m, records)
-	if err != nil {
-		return nil, err
-	}
 	required := r.requiredRemoval(ctx, m, b.removal)
 	u := &tables.Update{Table: m.Table, Advance: func(c *tables.Cursor) {
 		c.Required = max(c.Required, required)
-		c.Initial = initial
 		if c.History = b.end.History; b.end.Offset > c.Offset {
 			c.Offset = b.end.Offset
 		}

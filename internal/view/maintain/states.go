@@ -12,7 +12,6 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/filter/int64mark"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/tables"
 )
@@ -101,7 +100,6 @@ func (r *runner) mapStates(
 			if err := source.record(state.Version, &origins); err != nil {
 				return err
 			}
-			origins.Unmarked = source.unmarked && len(int64mark.Of(state.Data)) == 0
 			to.Merge(&origins)
 			to.MapState(targets[i], needed[i], state, nil)
 		// One entity with an event that its handler cannot read would otherwise stall the rows of all others.

@@ -20,8 +20,6 @@ type stateSource struct {
 	pinned     bool
 	hasHandler bool // a handler writes the version
 	fromEvents bool
-	legacy     bool // see entity.Deployment.HasLegacyNodes
-	unmarked   bool // see entity.Deployment.HasUnmarkedStates
 	// started is set for a build's own view.
 	started bool
 }
@@ -31,8 +29,6 @@ func stateSourceOf(t *tables.Table, states States) stateSource {
 	d := t.Def.Deployment(states)
 	attached := d.StateVersions
 	source := stateSource{version: tables.PreferredVersion(t, attached), profiles: d.Profiles, pinned: t.Def.Spec.StateVersion != nil}
-	source.legacy = d.HasLegacyNodes
-	source.unmarked = d.HasUnmarkedStates
 	source.started = resource.IsStartedView(t.Def.Name)
 	if source.pinned || t.Def.Successor {
 		version := t.Version()
@@ -61,7 +57,6 @@ func (s stateSource) record(version uint32, origins *rowmap.StateOrigins) error 
 		version = *s.version
 	}
 	origins.AddVersion(version)
-	origins.Inferred = s.legacy
 	return nil
 }
 

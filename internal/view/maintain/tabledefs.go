@@ -11,7 +11,6 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
@@ -108,33 +107,4 @@ func (l *definitionLog) add(next event.Batch) error {
 	l.versions = versions
 	l.end = next.Position
 	return nil
-}
-
-// loadSourceTypes replaces such a layout, even if the log has no new events, and wakes the queries that wait for that.
-func (r *runner) loadSourceTypes(ctx context.Context, m member) error {
-	if err := r.followDefinitions(ctx, m, m.Offset); err != nil {
-		return err
-	}
-	return r.saveCursor(m.Table, func(*tables.Cursor) {})
-}
-
-// inferInitialSnapshot returns Cursor.Initial after a table's next records. Release 0.5 depends on it after a rollback, so
-// it is maintained even if the source has recorded the snapshot.
-func (r *runner) inferInitialSnapshot(ctx context.Context, m member, records []*rowmap.Record) (fallback.InitialSnapshot, error) {
-	known := m.Initial
-	if !m.KeepsHistory || !m.Plan.Captured {
-		return known, nil
-	}
-	definitions := m.lane.definitions.versions
-	known.Source = definitions[len(definitions)-1].Source
-	known.End = max(known.End, definitions[0].Offset)
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	return known.After(ctx, r.readerSince(m.Removal), func(yield func(*eventwire.View) bool) {
-		for _, e := range records {
-			if !yield(&e.View) {
-				return
-			}
-		}
-	})
 }

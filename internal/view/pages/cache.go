@@ -211,9 +211,6 @@ func (c *Conn) Pin(page int64) (offset int, ok bool) {
 		return 0, false
 	}
 	slot, ok := c.cache.pin(pageKey(page), func(data []byte) bool {
-		if c.layer.Pending() > 0 { // readPage would accept a pending page unverified
-			return false
-		}
 		intact, err := c.layer.readPage(c.database, data, page)
 		return intact && err == nil
 	})

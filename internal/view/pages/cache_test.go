@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -229,17 +228,4 @@ func TestReleaseDropsItsPages(t *testing.T) {
 	f.want(0, 0)
 	f.must(f.Release(t.Context(), f.raw, func(_, _ int64) error { return nil }))
 	f.wantEmpty()
-}
-
-func TestPendingPageIsNotCached(t *testing.T) {
-	f := newCachedFile(t, false)
-	f.must(os.WriteFile(f.path, pageOf('a'), 0o600))
-	f.must(f.load())
-	f.want(0, 'a')
-	f.wantEmpty()
-	f.must(f.Adopt(f.raw, 1))
-	f.want(0, 'a')
-	if isZero(f.memory) {
-		t.Error("the adopted page is not cached")
-	}
 }

@@ -16,8 +16,8 @@ type Report struct {
 	Corruption *Corruption
 	// Torn is set if the WAL has a commit that recovery will discard, which is normal after a power failure.
 	Torn *Corruption
-	// Pending is the number of pages that have no checksums yet.
-	Pending int64
+	// Unchecked is set if the database has no checksums, so that a node will replace it.
+	Unchecked bool
 }
 
 // Check verifies a database that no connection has open. It modifies nothing.
@@ -26,6 +26,9 @@ func Check(disk vfs.FS, path string) (r Report, err error) {
 		return r, nil
 	}
 	l, err := Open(disk, path)
+	if errors.Is(err, ErrNoChecksums) {
+		return Report{Unchecked: true}, nil
+	}
 	if err == nil {
 		defer l.Close()
 		err = l.check(&r)
@@ -37,7 +40,6 @@ func Check(disk vfs.FS, path string) (r Report, err error) {
 }
 
 func (l *Layer) check(r *Report) error {
-	r.Pending = l.Pending()
 	replaced, err := l.checkLog(r)
 	if err != nil {
 		return err

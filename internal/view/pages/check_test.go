@@ -36,7 +36,7 @@ func newDatabase(t testing.TB, count int64) (*crashfs.FS, *Layer, File) {
 }
 
 func TestCheckFindsTruncatedFiles(t *testing.T) {
-	for _, name := range []string{"/v.db", "/v.sums"} {
+	for _, name := range []string{"/v.db", "/v.crc"} {
 		disk, _, _ := newDatabase(t, 3)
 		f, err := disk.Open(name)
 		must(t, err)
@@ -44,6 +44,17 @@ func TestCheckFindsTruncatedFiles(t *testing.T) {
 		if report, err := Check(disk, "/v.db"); err != nil || report.Corruption == nil {
 			t.Errorf("after the truncation of %s, got %+v, %v", name, report, err)
 		}
+	}
+}
+
+func TestDatabaseWithoutChecksumsIsNotCorrupt(t *testing.T) {
+	disk, _, _ := newDatabase(t, 3)
+	must(t, disk.Rename("/v.crc", "/v.sums")) // the name in release 0.7
+	if _, err := Open(disk, "/v.db"); !errors.Is(err, ErrNoChecksums) {
+		t.Errorf("Open returned %v, want ErrNoChecksums", err)
+	}
+	if report, err := Check(disk, "/v.db"); err != nil || report != (Report{Unchecked: true}) {
+		t.Errorf("got %+v, %v; want only Unchecked", report, err)
 	}
 }
 
@@ -81,11 +92,11 @@ func TestReleaseReadsOnlyNewZeros(t *testing.T) {
 }
 
 func FuzzCheck(f *testing.F) {
-	f.Add((&header{Magic: sumsMagic, PendingTo: 1}).encode(), []byte{}, []byte{0x0d, 0, 0, 0, 1, 0x0f})
+	f.Add((&header{Magic: sumsMagic}).encode(), []byte{}, []byte{0x0d, 0, 0, 0, 1, 0x0f})
 	f.Add([]byte{}, bytes.Repeat([]byte{0x37, 0x7f, 0x06, 0x82}, 20), []byte{0x05, 0, 0, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, sums, log, database []byte) {
 		disk := crashfs.New(1)
-		for name, data := range map[string][]byte{"/v.sums": sums, "/v.db-wal": log, "/v.db": database} {
+		for name, data := range map[string][]byte{"/v.crc": sums, "/v.db-wal": log, "/v.db": database} {
 			file, err := disk.Create(name)
 			must(t, err)
 			_, err = file.WriteAt(data, 0)

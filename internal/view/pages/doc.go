@@ -13,9 +13,11 @@
 //
 // # Format
 //
-// The database NAME.db and its write-ahead log (WAL) keep SQLite's format. NAME.sums has a header in its first 4 KiB
+// The database NAME.db and its write-ahead log (WAL) keep SQLite's format. NAME.crc has a header in its first 4 KiB
 // (sums.go), followed by the CRC-32C of each page. The checksums of the WAL's frames are only in memory. They are
 // computed when a frame is written, or at the start from the frames that pass SQLite's own checksums.
+//
+// A database without NAME.crc cannot be opened. Neither can one whose WAL this layer has not begun.
 //
 // # Crashes
 //
@@ -26,11 +28,4 @@
 // SQLite discards the WAL from its first invalid frame on. That only loses commits, unless later frames are in the
 // database already: the earlier frames would then replace some of its pages with older ones. The header records how
 // many frames were copied, so that this case is detected as corruption.
-//
-// # Earlier releases
-//
-// An earlier release deletes NAME.sums. All pages are then pending: they are returned unverified until Layer.Adopt has
-// cleared them and computed their checksums. If NAME.sums survives, it cannot vouch for a wrong page. The header names
-// the WALs that this layer has begun, and any other WAL makes all pages pending. Without a WAL, the changed pages count
-// as corrupt.
 package pages

@@ -30,6 +30,9 @@ type File interface {
 	Truncate(size int64) error
 }
 
+// ErrNoChecksums means that a database cannot be verified, because this layer has not written it.
+var ErrNoChecksums = errors.New("the file has no checksums of this release")
+
 // Corruption is the error for data that differs from what was written.
 type Corruption struct {
 	File    string
@@ -63,6 +66,7 @@ type Layer struct {
 }
 
 // Open returns the layer of a database, which need not exist. It reads only the WAL and a header, and writes nothing.
+// It fails with ErrNoChecksums if the database has data, but no checksums.
 func Open(disk vfs.FS, path string) (*Layer, error) {
 	l := &Layer{path: path}
 	l.sums = sumsFile{fs: disk, path: SumsPath(path), blocks: map[int64][]byte{}, dirty: map[int64][]byte{}}
@@ -83,14 +87,19 @@ func (l *Layer) load() error {
 	if l.log.salt == h.CopiedSalt && l.log.committed < h.CopiedFrames {
 		return &Corruption{l.logPath(), frameOffset(int64(len(l.log.sums))), "a synced frame is invalid or missing"}
 	}
-	hasForeignLog := l.log.committed > 0 && l.log.salt != h.Salt && l.log.salt != h.CopiedSalt
-	if h == (header{}) || hasForeignLog {
-		h = header{Magic: sumsMagic}
-		h.PendingTo, err = l.pageCount()
+	count, err := l.pageCount()
+	if err != nil {
+		return err
 	}
+	// Another program, such as the sqlite3 shell, has written such a WAL. Its pages have not been cleared or checksummed.
+	hasForeignLog := l.log.committed > 0 && l.log.salt != h.Salt && l.log.salt != h.CopiedSalt
+	if h == (header{}) && count > 0 || hasForeignLog {
+		return ErrNoChecksums
+	}
+	h.Magic = sumsMagic
 	h.Salt = l.log.salt
 	l.header = h
-	return err
+	return nil
 }
 
 // pageCount returns the number of pages in the database file.
@@ -161,7 +170,7 @@ func (f databaseFile) ReadAt(data []byte, offset int64) (int, error) {
 		return 0, l.reportCorruption(l.path, 0, "the header has a wrong page size")
 	}
 	intact, err := l.readPage(f.File, data, offset/PageBytes)
-	if err == nil && !intact { // Adopt may have cleared it meanwhile, and a new connection reads one page unlocked
+	if err == nil && !intact { // a new connection reads one page unlocked, which a checkpoint may be writing
 		l.writing.Lock()
 		intact, err = l.readPage(f.File, data, offset/PageBytes)
 		l.writing.Unlock()
@@ -175,17 +184,11 @@ func (f databaseFile) ReadAt(data []byte, offset int64) (int, error) {
 	return len(data), nil
 }
 
-// readPage reads a page, and reports whether it is pending or matches its checksum.
+// readPage reads a page, and reports whether it matches its checksum.
 func (l *Layer) readPage(database File, data []byte, page int64) (intact bool, err error) {
 	l.reads.Add(1)
 	if err := readPadded(database, data, page*PageBytes); err != nil {
 		return false, err
-	}
-	l.mu.Lock()
-	pending := l.header.isPending(page)
-	l.mu.Unlock()
-	if pending {
-		return true, nil
 	}
 	sum, err := l.sums.get(page)
 	return matches(data, sum), err

@@ -17,7 +17,7 @@ import (
 
 const (
 	// sumsMagic identifies the file and the version of its format.
-	sumsMagic = 0x67737531
+	sumsMagic = 0x67737532
 	// blockBytes is the unit in which checksums are read and written. The header occupies the first block.
 	blockBytes   = 4096
 	sumsPerBlock = blockBytes / crc32.Size
@@ -38,16 +38,13 @@ func matches(page []byte, stored uint32) bool {
 	return sum == stored || sum == zeroSum && stored == holeSum
 }
 
-// SumsPath returns the path of a database's checksums. It does not start with that of the database, which makes
-// earlier releases delete the file.
-func SumsPath(database string) string { return strings.TrimSuffix(database, ".db") + ".sums" }
+// SumsPath returns the path of a database's checksums. The extension changes with sumsMagic, so that another release finds
+// no checksums, instead of a header that it would report as corrupt.
+func SumsPath(database string) string { return strings.TrimSuffix(database, ".db") + ".crc" }
 
 // header is stored in big-endian order, followed by its checksum. It fits in a sector, so it is written atomically.
-// Pages are numbered from 0.
 type header struct {
 	Magic uint32
-	// The pages from PendingFrom up to but excluding PendingTo are pending.
-	PendingFrom, PendingTo int64
 	// Salt identifies the newest WAL. It is durable before that WAL is.
 	Salt uint64
 	// CopiedSalt identifies the WAL of the last checkpoint, which has copied CopiedFrames of its frames.
@@ -69,8 +66,6 @@ func decodeHeader(data []byte) (h header, valid bool) {
 	}
 	return h, h.Magic == sumsMagic && binary.BigEndian.Uint32(data[n:]) == checksum(data[:n])
 }
-
-func (h *header) isPending(page int64) bool { return h.PendingFrom <= page && page < h.PendingTo }
 
 // sumsFile holds the checksums of a database. It reads a block when that is first needed, and keeps it. It is not
 // memory-mapped, because a full or failing disk would then crash the process.

@@ -23,7 +23,7 @@ import (
 // lacks the disk space for its temporary files is forwarded too, but does not wait.
 //
 // The query's own error is part of the response. An error of the call means only that the peer cannot answer, for example
-// because its view is stalled too, or because it runs an earlier release.
+// because its view is stalled too, or because it maintains no views.
 
 const (
 	// maxForwardedBytes limits a forwarded result, which is sent as one message.

@@ -2,14 +2,12 @@ package rowmap
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
 // storedEvents is the schema view of a cluster without schemas.
@@ -67,28 +65,6 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		last := len(row) - 1
 		if got := fmt.Sprint(row[p.builtins:last]); got != c.want || (row[last] != nil) != c.fails {
 			t.Errorf("offset %d: got %s with the error %v, want %s", c.offset, got, row[last], c.want)
-		}
-	}
-}
-
-// A write or a restart before the end of the scan must not hide the dates that an earlier release has stored.
-func TestDatesStayUnknownUntilScanned(t *testing.T) {
-	day := tabledef.Column{ID: 1, Name: "day", Type: tabledef.Type{Kind: tabledef.Date}}
-	l, err := LayoutOf([]TableVersion{{Table: &tabledef.Table{Key: []string{"day"}, Columns: []tabledef.Column{day}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var stored []typing.Dates
-	for start := range 2 {
-		p, err := Compile(&resource.View{Captured: true}, l, storedEvents{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.RestoreDates(stored)
-		p.observeDates(0, "infinity")
-		stored = p.HeldDates()
-		if !p.NeedsDateScan() || !slices.Equal(stored, []typing.Dates{typing.UnknownDates}) {
-			t.Errorf("start %d: got the dates %v, want unknown ones and a pending scan", start, stored)
 		}
 	}
 }

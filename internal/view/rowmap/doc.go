@@ -9,5 +9,5 @@
 //   - A row depends only on the events of its own stream, and not on where batches end.
 //   - Bad data never fails a batch. A value that cannot be computed is NULL, and the column _error has the cause.
 //
-// Layout, Observations and StateOrigins are stored as JSON, which earlier releases read after a rollback.
+// Layout, Observations and StateOrigins are stored as JSON in the file of the views.
 package rowmap

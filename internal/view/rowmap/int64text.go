@@ -6,13 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// MayStoreInt64 reports whether a column has no type, and may receive a 64-bit integer of a state.
-func (p *Plan) MayStoreInt64(column int) bool {
-	x := p.valueOf(column)
-	return x != nil && x.mayStoreInt64
-}
-
-// HasInt64 reports whether such a column has held one, and whether it has held only numbers.
+// HasInt64 reports whether a column without a type has held a 64-bit integer of a state, and whether it has held only
+// numbers.
 func (p *Plan) HasInt64(column int) (has, onlyNumbers bool) {
 	x := p.valueOf(column)
 	has = x != nil && x.hasInt64.Load()

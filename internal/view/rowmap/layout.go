@@ -22,7 +22,7 @@ type Layout struct {
 	// Offset is that of the newest definition that the layout reflects.
 	Offset  uint64         `json:"offset"`
 	Columns []SourceColumn `json:"columns"`
-	// Engine, Key and Types, which is parallel to Columns, do not affect the rows. Release 0.5 drops them.
+	// Engine, Key and Types, which is parallel to Columns, do not affect the rows.
 	Engine tabledef.Engine `json:"engine,omitempty"`
 	Key    []string        `json:"key,omitempty"`
 	Types  []tabledef.Type `json:"types,omitempty"`
@@ -216,11 +216,8 @@ func takeoversOf(versions []TableVersion) (all []coverage.Takeover) {
 	return all
 }
 
-// SourceType returns the type that a column has in its database, or nil if LacksSourceTypes is true.
+// SourceType returns the type that a column has in its database.
 func (l *Layout) SourceType(column int, c coverage.Collation) *typing.SourceType {
-	if l.LacksSourceTypes() {
-		return nil
-	}
 	t := typing.SourceTypeOf(l.Engine, &l.Types[column], c.Nondeterministic)
 	switch {
 	case c.Zerofill:
@@ -231,11 +228,7 @@ func (l *Layout) SourceType(column int, c coverage.Collation) *typing.SourceType
 	return t
 }
 
-// LacksSourceTypes reports whether an earlier release has stored the layout, which may be nil.
-func (l *Layout) LacksSourceTypes() bool { return l != nil && len(l.Types) != len(l.Columns) }
-
-// paddedSuffix follows the name of a column in an index that ignores its trailing spaces. It becomes part of the index's
-// name, so after a rollback, an earlier release replaces the index like any other that the view does not declare.
+// paddedSuffix follows the name of a column in an index that ignores its trailing spaces.
 //
 // A char(5) with 'ab   ' equals 'ab'. Queries compare it with that collation, so they could not use an ordinary index.
 const paddedSuffix = " collate " + typing.PaddedCollation

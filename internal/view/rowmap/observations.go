@@ -44,13 +44,6 @@ func (o *Observations) Add(more *Observations) {
 type StateOrigins struct {
 	// Versions lists the versions of the states, in the order of their first use.
 	Versions []uint32 `json:"state_versions,omitempty"`
-	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
-	OldestState *uint32 `json:"oldest_state"`
-	// Inferred is set if that release has written rows or may have supplied states. Versions may then be incomplete, and
-	// the 64-bit integers of Protobuf states may be text.
-	Inferred bool `json:"inferred,omitempty"`
-	// Unmarked is set if a node of an earlier release may have supplied a state without marking its 64-bit integers.
-	Unmarked bool `json:"unmarked,omitempty"`
 	// Misdeclared is Deployment.Profiles from when a handler first returned a version that it does not declare, or 0.
 	// Versions has the declared one, because another build with the same handlers would get the same states.
 	Misdeclared uint64 `json:"misdeclared,omitempty"`
@@ -74,8 +67,6 @@ func (o *StateOrigins) AddVersion(version uint32) {
 		return
 	}
 	o.Versions = append(slices.Clip(o.Versions), version) // copies of the progress share the slice
-	oldest := slices.Min(o.Versions)
-	o.OldestState = &oldest
 }
 
 // Merge includes the origins of further states.
@@ -83,8 +74,6 @@ func (o *StateOrigins) Merge(more *StateOrigins) {
 	for _, version := range more.Versions {
 		o.AddVersion(version)
 	}
-	o.Inferred = o.Inferred || more.Inferred
-	o.Unmarked = o.Unmarked || more.Unmarked
 	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
 	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
 	o.ConvertedSnapshots = o.ConvertedSnapshots || more.ConvertedSnapshots

@@ -24,10 +24,6 @@ type Plan struct {
 	Columns []Column
 	// Source lists the columns of the captured table.
 	Source []SourceColumn
-	// OfCapturedTable is set if the expressions evidently read the row events of a captured table.
-	OfCapturedTable bool
-	// MayUseInt64Text is set if an expression may depend on the text of a 64-bit integer in a state.
-	MayUseInt64Text bool
 
 	schemas       event.SchemaView
 	types         [][]byte
@@ -45,9 +41,6 @@ type Plan struct {
 	initial     []any          // the values that a new row starts from
 	columnNames []string
 	columnIndex map[string]int
-
-	// hasUnscannedDates is set while dates does not cover the rows that an earlier release has written.
-	hasUnscannedDates atomic.Bool
 }
 
 // expression is one of a view's expressions.
@@ -111,8 +104,6 @@ func Compile(v *resource.View, l *Layout, schemas event.SchemaView) (p *Plan, er
 		err = p.compileExpressions(v)
 	}
 	p.Columns = append(p.Columns, Column{resource.ErrorColumn, "text"})
-	p.OfCapturedTable = p.readsRowEvents()
-	p.MayUseInt64Text = slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.MayUseInt64Text() })
 	return p, err
 }
 
@@ -223,11 +214,6 @@ func (p *Plan) CapturedColumns() []Column { return p.Columns[p.builtins:][:len(p
 
 // OwnColumns returns the columns that the view's definition declares.
 func (p *Plan) OwnColumns() []Column { return p.Columns[p.builtins+len(p.Source) : len(p.Columns)-1] }
-
-// ParsesTimes reports whether an expression converts text to a time.
-func (p *Plan) ParsesTimes() bool {
-	return slices.ContainsFunc(p.expressions, func(x *expression) bool { return x.ParsesTimes() })
-}
 
 // IsUntyped reports whether the definition of the view has a column, and declares no type for it.
 func (p *Plan) IsUntyped(column int) bool {

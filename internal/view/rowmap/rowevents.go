@@ -56,16 +56,6 @@ func (r *rowReferences) readsOnlyColumns() bool {
 	return len(r.columns) > 0 && !r.readsWhole && !r.readsOther
 }
 
-// readsRowEvents reports whether the view is evidently one of a captured table.
-func (p *Plan) readsRowEvents() bool {
-	isPart := func(r filter.Reference) bool {
-		return len(r.Members) > 0 && (r.Members[0] == "after" || r.Members[0] == "before")
-	}
-	return slices.ContainsFunc(p.expressions, func(x *expression) bool {
-		return slices.ContainsFunc(x.References("data"), isPart) || slices.Contains(x.Strings(), tabledef.RowDeleted)
-	})
-}
-
 // describesRow reports whether the current event has a whole row, apart from its unchanged columns.
 func (m *Mapper) describesRow() bool {
 	if !hasAfter(m.view.Type) || m.failure != nil {

@@ -30,7 +30,7 @@ func noError(t testing.TB, err error) {
 // image has the contents of a database's files, by name.
 type image map[string][]byte
 
-var imageNames = []string{"v.db", "v.db-wal", "v.sums"}
+var imageNames = []string{"v.db", "v.db-wal", "v.crc"}
 
 func readImage(t testing.TB, dir string, read func(string) ([]byte, error)) image {
 	files := image{}
@@ -70,7 +70,7 @@ func fillRows(t testing.TB, c *Conn, count int) {
 	noError(t, c.Exec("commit"))
 }
 
-// bypassLayer makes a connection use its files like an earlier release.
+// bypassLayer makes a connection use its files like another program.
 func bypassLayer(c *Conn) {
 	for address, object := range c.objects {
 		if f, ok := object.(*pageFile); ok {
@@ -115,7 +115,7 @@ func newMirror(t *testing.T, seed uint64, files image) (m *mirror, path string) 
 	m = &mirror{FS: crashfs.New(seed), t: t, dir: dir, before: func() error { return nil }}
 	path = files.writeTo(t, dir)
 	noError(t, m.MkdirAll(dir))
-	for _, name := range []string{"v.db", "v.db-wal"} {
+	for _, name := range imageNames {
 		f, err := m.Create(filepath.Join(dir, name))
 		noError(t, err)
 		_, err = f.WriteAt(files[name], 0)
@@ -132,13 +132,13 @@ func newMirror(t *testing.T, seed uint64, files image) (m *mirror, path string) 
 	return m, path
 }
 
-func (m *mirror) Create(name string) (vfs.File, error) {
-	f, err := m.FS.Create(name)
+func (m *mirror) Open(name string) (vfs.File, error) {
+	f, err := m.FS.Open(name)
 	return mirroredFile{File: f, m: m}, err
 }
 
 func (m *mirror) intercept(name string, original pages.File) pages.File {
-	f, err := m.Open(name)
+	f, err := m.FS.Open(name)
 	noError(m.t, err)
 	return mirroredFile{f, m, original}
 }

@@ -20,22 +20,16 @@ import (
 
 const eraseSecrets = "delete from t where id % 2 = 0"
 
-// legacyImage returns a database without checksums, whose deleted rows remain in unallocated space.
-func legacyImage(t *testing.T) image {
+// filledImage returns a closed database with secrets.
+func filledImage(t *testing.T) image {
 	dir := t.TempDir()
 	c := openPaged(t, filepath.Join(dir, "v.db"))
-	bypassLayer(c)
 	fillRows(t, c, 60)
-	noError(t, errors.Join(c.Exec(eraseSecrets), c.Close()))
-	files := readImage(t, dir, os.ReadFile)
-	delete(files, "v.sums")
-	if !files.contains("secret") {
-		t.Fatal("no deleted row remains in unallocated space")
-	}
-	return files
+	noError(t, c.Close())
+	return readImage(t, dir, os.ReadFile)
 }
 
-// lifeCycle takes a database of an earlier release through every kind of write. A failed step is repeated once.
+// lifeCycle takes a database through every kind of write. A failed step is repeated once.
 type lifeCycle struct {
 	*mirror
 	path string
@@ -77,12 +71,11 @@ func (l *lifeCycle) run(afterFailure func(error)) {
 		l.durable = len(l.states) - 1
 	}
 	exec("select 1")
-	step(func() error { return writer.Pages().Adopt(database, 5) })
+	exec(eraseSecrets)
 	exec("insert into t values (100, 'new secret')")
 	noError(t, reader.Exec("begin; select count(*) from t"))
 	exec("update t set text = text || 'a' where id = 1")
 	checkpoint() // which the reader keeps incomplete
-	step(func() error { return writer.Pages().Adopt(database, 1000) })
 	noError(t, reader.Exec("commit"))
 	checkpoint()
 	exec("begin; update t set text = text || text where id < 9; update t set text = 'b' || text where id < 9; commit")
@@ -124,7 +117,7 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	var crashes []crash
 	l := &lifeCycle{}
 	seed := testkit.Seed()
-	l.mirror, l.path = newMirror(t, seed, legacyImage(t))
+	l.mirror, l.path = newMirror(t, seed, filledImage(t))
 	l.before = func() error {
 		l.Reseed(seed + uint64(len(crashes)))
 		disks := []*crashfs.FS{l.Clone().Crash()} // each unsynced write is kept, lost or torn
@@ -157,7 +150,7 @@ func TestCrashAtEveryWrite(t *testing.T) {
 }
 
 func TestFullDiskAtEveryWrite(t *testing.T) {
-	files := legacyImage(t)
+	files := filledImage(t)
 	dir := t.TempDir()
 	stride := 7
 	if testkit.IsLong() {
@@ -211,14 +204,14 @@ func TestFlippedBitIsNeverReturned(t *testing.T) {
 	want, err := readRows(writer)
 	noError(t, err)
 	intact := readImage(t, dir, os.ReadFile)
-	offsets := map[string][]int{"v.db": {16, 18, 31}, "v.db-wal": {0, 17, 35}, "v.sums": {0, 19, 40}}
+	offsets := map[string][]int{"v.db": {16, 18, 31}, "v.db-wal": {0, 17, 35}, "v.crc": {0, 19, 36}}
 	for _, name := range imageNames[:2] {
 		for at := 0; at+pages.PageBytes <= len(intact[name]); at += pages.PageBytes {
 			offsets[name] = append(offsets[name], at+random.IntN(pages.PageBytes))
 		}
 	}
 	for page := range len(intact["v.db"]) / pages.PageBytes {
-		offsets["v.sums"] = append(offsets["v.sums"], pages.PageBytes+4*page)
+		offsets["v.crc"] = append(offsets["v.crc"], pages.PageBytes+4*page)
 	}
 	dir = t.TempDir()
 	for _, name := range imageNames {
@@ -248,13 +241,13 @@ func TestFlippedBitIsNeverReturned(t *testing.T) {
 			_ = c.Close() // its checkpoint must not give a corrupt frame a valid checksum
 			isDetected(path, true)
 		}
-		if detected[false] == 0 || detected[true] == 0 && name != "v.sums" { // those are in memory already
+		if detected[false] == 0 || detected[true] == 0 && name != "v.crc" { // those are in memory already
 			t.Errorf("too few flips in %s were detected: %v", name, detected)
 		}
 	}
 }
 
-func TestSumsThatSurviveAnEarlierReleaseAreNotTrusted(t *testing.T) {
+func TestWritesOfAnotherProgramAreNotTrusted(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "v.db")
 	c := openPaged(t, path)
@@ -262,15 +255,13 @@ func TestSumsThatSurviveAnEarlierReleaseAreNotTrusted(t *testing.T) {
 	noError(t, c.TruncateLog())
 	bypassLayer(c)
 	noError(t, c.Exec(eraseSecrets+"; pragma wal_checkpoint(truncate); delete from t where id = 1"))
-	want, err := readRows(c)
-	noError(t, err)
 	crashed := readImage(t, dir, os.ReadFile).writeTo(t, t.TempDir())
 	noError(t, c.Close())
 	if _, err := openAndRead(path); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("after its shutdown, got %v, want corruption", err)
 	}
-	if wantIntact(t, crashed, "after its crash") != want || openPaged(t, crashed).Pages().Pending() == 0 {
-		t.Error("after its crash, want its rows, and pending pages")
+	if _, err := openAndRead(crashed); !errors.Is(err, pages.ErrNoChecksums) {
+		t.Errorf("after its crash, got %v, want ErrNoChecksums", err)
 	}
 }
 

@@ -111,9 +111,3 @@ func (t *Table) hasExpiredRows() bool {
 	upTo := t.Capture.ExpiredUpTo.Load()
 	return upTo > 0 && !t.Capture.Coverage.ResyncedAfter(t.Plan.Topic, upTo)
 }
-
-// CleanTakeover states that the table has no rows of a former source from the offset Since until the next takeover.
-type CleanTakeover struct {
-	Takeover uint64 `json:"takeover"`
-	Since    uint64 `json:"since"`
-}

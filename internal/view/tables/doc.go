@@ -18,6 +18,5 @@
 // under the "write lock". It is not reentrant, and is acquired after the file lock of package dbfile; see "Locks" in
 // ../DESIGN.md.
 //
-// [Definition] and progress are stored as JSON, which earlier releases read after a rollback. legacy.go handles the
-// tables that those releases have written.
+// [Definition] and progress are stored as JSON. Only a release with the same format of package dbfile reads them.
 package tables

@@ -1,45 +1,26 @@
 package tables
 
 import (
-	"encoding/json"
-	"math"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/indexes"
 )
 
 // hiddenTable holds a b-tree that is being filled or emptied. It has the names of a table that does not serve, and a row
-// without a resource in @tables, so every release drops it after a restart.
+// without a definition in @tables, so it is dropped after a restart.
 type hiddenTable struct {
 	id int64
-	// def has only the topic whose data the table may contain.
-	def Definition
 	// tree is the unquoted name of the b-tree to empty before the table is dropped, or "".
 	tree string
-}
-
-// newHiddenTable describes a hidden table for the data of a definition's topic.
-func newHiddenTable(id int64, of *Definition) *hiddenTable {
-	return &hiddenTable{id: id, def: Definition{Spec: resource.View{Topic: of.Spec.Topic}, Topic: of.Topic}}
 }
 
 // internal is like Table.InternalName.
 func (h *hiddenTable) internal(suffix string) string { return indexes.InternalName(h.id, suffix) }
 
-// register adds the table to @tables. Its cursors are beyond the end of every log. An earlier release therefore never
-// writes to it, and confirms no erasure in its topic before dropping it.
-//
-// With a cursor at 0, release 0.5 would take it for a view of that topic after a rollback, and start to build it.
-func (h *hiddenTable) register(db *dbfile.Conn) error {
-	p := progress{Cursors: map[uint32]Cursor{}}
-	for _, shard := range h.def.Topic.Shards {
-		p.Cursors[shard] = Cursor{Offset: math.MaxInt64}
-	}
-	def, _ := json.Marshal(h.def) // neither can fail for strings and numbers
-	state, _ := json.Marshal(p)
-	return db.Exec(`insert into "@tables" values (?, ?, ?)`, h.id, string(def), string(state))
+// register adds a row without a definition to @tables.
+func register(db *dbfile.Conn, id int64) error {
+	return db.Exec(`insert into "@tables" values (?, '{}', '{}')`, id)
 }
 
 // FirstDiscarded reports whether a hidden table remains to be dropped. tree is the unquoted name of the b-tree that the

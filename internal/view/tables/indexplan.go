@@ -18,25 +18,10 @@ func (t *Table) allIndexes(spec *resource.View) []indexes.Index {
 	return indexed.All(spec)
 }
 
-// findOutdatedIndexes sets t.outdated for a table that was loaded from the file.
-func (t *Table) findOutdatedIndexes(db *dbfile.Conn) error {
-	for _, x := range t.allIndexes(&t.Def.Spec) {
-		isStored, err := x.IsStored(db, t.Names)
-		if err != nil {
-			return err
-		}
-		if !isStored {
-			t.outdated = append(t.outdated, x)
-		}
-	}
-	return nil
-}
-
 // HasIndexesOf reports whether the table has exactly the indexes of a spec.
 func (t *Table) HasIndexesOf(spec *resource.View) bool {
 	have := &t.Def.Spec
-	return len(t.outdated) == 0 && slices.Equal(have.Search, spec.Search) &&
-		slices.EqualFunc(have.Indexes, spec.Indexes, slices.Equal)
+	return slices.Equal(have.Search, spec.Search) && slices.EqualFunc(have.Indexes, spec.Indexes, slices.Equal)
 }
 
 // IndexingFailure returns why a build of an index has failed, or nil.
@@ -56,9 +41,6 @@ func (t *Table) IndexBuilds() []*indexes.Build {
 	}
 	return t.builds
 }
-
-// HasOutdatedSearch reports whether the table has the full-text index of an earlier release.
-func (t *Table) HasOutdatedSearch() bool { return slices.ContainsFunc(t.outdated, indexes.IsSearch) }
 
 // indexPlan is what one migration does to the indexes of a table.
 type indexPlan struct {
@@ -92,7 +74,7 @@ func (w *Writer) planIndexes(a *Assignment) error {
 		return nil
 	}
 	have, wanted := t.allIndexes(&t.Def.Spec), t.allIndexes(spec)
-	lacking := indexes.Without(wanted, indexes.Without(have, t.outdated))
+	lacking := indexes.Without(wanted, have)
 	var builds []*indexes.Build
 	ready := true
 	for _, x := range lacking {
@@ -106,7 +88,7 @@ func (w *Writer) planIndexes(a *Assignment) error {
 		ready = ready && canAdd
 	}
 	if ready {
-		a.indexPlan = indexPlan{removed: indexes.Without(have, indexes.Without(wanted, lacking)), added: lacking}
+		a.indexPlan = indexPlan{removed: indexes.Without(have, wanted), added: lacking}
 		return nil
 	}
 	a.builds = builds

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"encoding/json"
-	"errors"
 
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -38,7 +37,7 @@ func (w *Writer) loadTables(db *dbfile.Conn) (all []*Table, err error) {
 		// This is a hidden table. Its build or its drop was interrupted, and the temporary triggers that kept it
 		// current are gone.
 		if d.Resource == "" {
-			w.discarded = append(w.discarded, &hiddenTable{id: id, def: d})
+			w.discarded = append(w.discarded, &hiddenTable{id: id})
 			return nil
 		}
 		t, err := newTable(w.set.o, id, d)
@@ -46,15 +45,10 @@ func (w *Writer) loadTables(db *dbfile.Conn) (all []*Table, err error) {
 			return err
 		}
 		all = append(all, t)
-		// newTable has set these fields for an empty table, and Unmarshal keeps the value of a missing one. A table of
-		// release 0.5, which has no int64_text, would otherwise count as correct.
-		t.progress.Corrected = false
-		t.progress.Int64Text = false
-		t.progress.ZoneNames = false
-		t.progress.Base = nil
-		t.progress.Cleared = nil
+		// The progress is {} until the first write, which leaves the values of newTable.
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
-		t.inferVersions()
+		t.loadTextColumns()
+		t.loadTextNotations()
 		t.Plan.RestoreInt64Columns(t.progress.Int64Columns, t.progress.StateTextColumns)
 		t.loadCounts()
 		t.Plan.RestoreDates(t.progress.Dates)
@@ -64,16 +58,8 @@ func (w *Writer) loadTables(db *dbfile.Conn) (all []*Table, err error) {
 		return nil, err
 	}
 	for _, t := range all {
-		if err := errors.Join(t.loadZoneNames(db), t.findOutdatedIndexes(db)); err != nil {
-			return nil, err
-		}
 		if err := t.summaries.Attach(db.Raw(), t.Names.Rows); err != nil {
 			return nil, err
-		}
-	}
-	for _, t := range all { // earlier releases lacked the text columns, and results do not depend on them
-		if err := errors.Join(t.loadTextColumns(db), t.loadTextNotations(db)); err != nil {
-			w.set.o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.Def.Name, "error", err)
 		}
 	}
 	return all, nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
-	"github.com/gesta-db/gesta/internal/view/indexes"
 )
 
 // Assignment is the definition that a table is to have.
@@ -62,7 +61,6 @@ func (w *Writer) applyMigration(dropped []*Table, changed []Assignment) {
 		}
 		a.Table.define(a.Def)
 		a.Table.builds = a.builds
-		a.Table.outdated = indexes.Without(a.Table.outdated, a.removed)
 		a.Table.changes++
 	}
 	for _, t := range dropped {

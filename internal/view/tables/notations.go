@@ -1,11 +1,6 @@
 package tables
 
-import (
-	"fmt"
-
-	"github.com/gesta-db/gesta/internal/view/dbfile"
-	"github.com/gesta-db/gesta/internal/view/sqlite"
-)
+import "github.com/gesta-db/gesta/internal/view/sqlite"
 
 // observeText records the notation of a column's text.
 func (t *Table) observeText(column int, text string) {
@@ -23,31 +18,9 @@ func (t *Table) textNotations() []sqlite.Notations {
 	return all
 }
 
-// maxSampledRows limits the rows that loadTextNotations reads. A warning does not justify delaying an upgraded node.
-const maxSampledRows = 10_000
-
-// loadTextNotations restores what textNotations has returned. It samples a table that an earlier release has written.
-func (t *Table) loadTextNotations(db *dbfile.Conn) error {
-	if stored := t.progress.TextNotations; len(stored) == len(t.heldText) {
-		for i, held := range stored {
-			t.heldText[i].Store(uint32(held))
-		}
-		return nil
+// loadTextNotations restores what textNotations has returned.
+func (t *Table) loadTextNotations() {
+	for i, held := range t.progress.TextNotations {
+		t.heldText[i].Store(uint32(held))
 	}
-	for i, c := range t.Plan.Columns {
-		if !t.Plan.IsUntyped(i) {
-			continue
-		}
-		sql := fmt.Sprintf("select %s from %s limit %d", sqlite.Quote(c.Name), t.Names.Rows, maxSampledRows)
-		err := db.Raw().Query(sql, func(row *sqlite.Stmt) error {
-			if v := row.Column(0); v.Kind() == sqlite.Text {
-				t.observeText(i, v.Text())
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/view/dbfile"
 	"github.com/gesta-db/gesta/internal/view/rowmap"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -17,34 +16,27 @@ type progress struct {
 	Cursors map[uint32]Cursor `json:"cursors"`
 	// Errors counts the rows with an error, up to maxCountedErrors.
 	Errors int64 `json:"errors"`
-	// TextColumns is the stored form of Table.onlyText. It is nil if an earlier release has written the table.
+	// TextColumns is the stored form of Table.onlyText. It is nil until the first write.
 	TextColumns []int `json:"text_columns"`
-	// TextNotations is the stored form of Table.heldText. Release 0.6 drops it.
+	// TextNotations is the stored form of Table.heldText.
 	TextNotations []sqlite.Notations `json:"text_notations,omitempty"`
-	// Corrected is set unless an earlier release has written the table, which drops the field; see Table.hasLegacyRows.
-	Corrected bool `json:"corrected,omitempty"`
-	// Int64Text is like Corrected, but release 0.5 drops it too; see Table.lacksInt64Text.
-	Int64Text bool `json:"int64_text,omitempty"`
-	// ZoneNames is set unless an earlier release may have refused a time with a zone name; see Table.loadZoneNames.
-	ZoneNames bool `json:"zone_names,omitempty"`
 	// Int64Columns names the columns for which Entry.HasInt64 is true.
 	Int64Columns []string `json:"int64_columns,omitempty"`
 	// StateTextColumns names the columns that may receive such integers, and have held text.
 	StateTextColumns []string `json:"state_text_columns,omitempty"`
 	// UnfitColumns is the result of Table.unfitColumns. It is immutable.
 	UnfitColumns []string `json:"unfit_columns,omitempty"`
-	// Dates is the stored form of Plan.HeldDates. Release 0.5 drops it.
+	// Dates is the stored form of Plan.HeldDates.
 	Dates []typing.Dates `json:"dates,omitempty"`
-	// The size of the table is Base plus Growth. An earlier release drops these and the following fields when it
-	// writes the table, so they are never outdated. Base is then nil until the table has been measured.
-	Base   *size  `json:"base,omitempty"`
+	// The size of the table is Base plus Growth.
+	Base   size   `json:"base"`
 	Growth growth `json:"growth,omitzero"`
 	// Counts has the analyzer's last result.
 	Counts tableCounts `json:"counts,omitzero"`
 	// Removals counts the transactions that have deleted removed data. Cleared is its value when the last complete pass
-	// of ClearSearch began, or nil if that is unknown.
-	Removals int64  `json:"removals,omitempty"`
-	Cleared  *int64 `json:"cleared,omitempty"`
+	// of ClearSearch began.
+	Removals int64 `json:"removals,omitempty"`
+	Cleared  int64 `json:"cleared,omitempty"`
 	rowmap.Observations
 }
 
@@ -67,14 +59,10 @@ type Cursor struct {
 	Dirty bool `json:"dirty"`
 	// Built is set once the table has reached the end of the shard.
 	Built bool `json:"built"`
-	// Initial is set for the history of a captured table.
-	Initial fallback.InitialSnapshot `json:"initial,omitzero"`
-	// CleanTakeover saves the result of the search for foreign rows, so that a restart does not repeat the search.
-	CleanTakeover CleanTakeover `json:"clean_takeover,omitzero"`
 }
 
 // isSearchCleared reports whether the table has had no removal since the last pass of ClearSearch.
-func (p *progress) isSearchCleared() bool { return p.Cleared != nil && *p.Cleared == p.Removals }
+func (p *progress) isSearchCleared() bool { return p.Cleared == p.Removals }
 
 // setProgress changes one field of the table's stored progress.
 func (t *Table) setProgress(db *dbfile.Conn, field string, value any) error {

@@ -22,9 +22,9 @@ type Wipe struct {
 // call AbortWipe. A later deletion sets residue again.
 func (w *Writer) BeginWipe() (scope *Wipe) {
 	w.set.Update(func() {
-		// An erasure deletes nothing from a dropped table that is still being emptied, or from the unallocated space of
-		// pages that an earlier release has written. Its receipt would say erased while they still have the data.
-		if len(w.discarded) > 0 || w.File.HasPendingPages() || w.set.writer != w {
+		// An erasure deletes nothing from a dropped table that is still being emptied. Its receipt would say erased while
+		// that table still has the data.
+		if len(w.discarded) > 0 || w.set.writer != w {
 			return
 		}
 		scope = &Wipe{NeedsTruncation: w.residue, Drops: len(w.dropped), purged: map[*Lane]uint64{}}
@@ -106,7 +106,7 @@ func (w *Writer) ClearSearch(t *Table) error {
 	return w.endScan(s, nil, func(db *dbfile.Conn) error {
 		w.set.Update(func() {
 			w.residue = true
-			t.progress.Cleared = new(before.Removals)
+			t.progress.Cleared = before.Removals
 			for shard, l := range t.Lanes {
 				l.cleared = before.Cursors[shard].Purged
 			}

@@ -101,9 +101,8 @@ func (c *schemaChange) rename(t *Table, from, to *Definition) error {
 // changeIndexes drops and adds the indexes of an assignment, and ends and starts its builds.
 func (c *schemaChange) changeIndexes(a *Assignment) error {
 	t, names := a.Table, a.Table.namesUnder(&a.Def)
-	dropObject := func(kind, name string) error { return c.drop(&a.Def, kind, name) }
 	for _, x := range a.removed {
-		if err := x.Drop(c.db, names, dropObject); err != nil {
+		if err := x.Drop(c.db, names, c.drop); err != nil {
 			return err
 		}
 	}
@@ -122,7 +121,7 @@ func (c *schemaChange) changeIndexes(a *Assignment) error {
 		if err := b.Start(c.db, names); err != nil {
 			return err
 		}
-		if err := newHiddenTable(b.Hidden, &t.Def).register(c.db); err != nil {
+		if err := register(c.db, b.Hidden); err != nil {
 			return err
 		}
 	}
@@ -148,7 +147,7 @@ func (c *schemaChange) endBuilds(t *Table, keep []*indexes.Build) error {
 		if err := b.DropTriggers(c.db); err != nil {
 			return err
 		}
-		if err := c.dropHidden(newHiddenTable(b.Hidden, &t.Def)); err != nil {
+		if err := c.dropHidden(&hiddenTable{id: b.Hidden}); err != nil {
 			return err
 		}
 	}
@@ -163,17 +162,17 @@ func (c *schemaChange) dropTable(t *Table) error {
 	if len(t.Def.Spec.Search) > 0 {
 		names = append(names, t.Names.Search)
 	}
-	return c.unregister(t.id, &t.Def, append(names, t.summaries.Names()...)...)
+	return c.unregister(t.id, append(names, t.summaries.Names()...)...)
 }
 
 func (c *schemaChange) dropHidden(h *hiddenTable) error {
-	return c.unregister(h.id, &h.def, h.internal(""), h.internal(resource.SearchSuffix), h.internal(" unindexed"))
+	return c.unregister(h.id, h.internal(""), h.internal(resource.SearchSuffix), h.internal(" unindexed"))
 }
 
 // unregister deletes a row of @tables, and drops the tables that belong to it.
-func (c *schemaChange) unregister(id int64, of *Definition, names ...string) error {
+func (c *schemaChange) unregister(id int64, names ...string) error {
 	for _, name := range names {
-		if err := c.drop(of, "table", name); err != nil {
+		if err := c.drop("table", name); err != nil {
 			return err
 		}
 	}
@@ -187,7 +186,7 @@ const selectTrees = `select name from sqlite_schema where rootpage > 0 and (?1 i
 	exists (select 1 from sqlite_schema where name = ?1 and rootpage = 0))`
 
 // drop drops a "table" or an "index" with a quoted name, if it exists. Its large b-trees move to hidden tables first.
-func (c *schemaChange) drop(of *Definition, kind, name string) error {
+func (c *schemaChange) drop(kind, name string) error {
 	var trees []string
 	err := c.db.Query(selectTrees, func(row *sqlite.Stmt) error {
 		trees = append(trees, row.Column(0).Text())
@@ -197,14 +196,14 @@ func (c *schemaChange) drop(of *Definition, kind, name string) error {
 		return err
 	}
 	for _, tree := range trees {
-		if err := c.discardIfLarge(of, tree); err != nil {
+		if err := c.discardIfLarge(tree); err != nil {
 			return err
 		}
 	}
 	return c.db.Raw().Exec("drop " + kind + " if exists " + name)
 }
 
-func (c *schemaChange) discardIfLarge(of *Definition, name string) error {
+func (c *schemaChange) discardIfLarge(name string) error {
 	isLarge, err := c.db.Raw().HasPages(name, c.w.largePages)
 	if err != nil || !isLarge {
 		return err
@@ -213,11 +212,11 @@ func (c *schemaChange) discardIfLarge(of *Definition, name string) error {
 	if err != nil {
 		return err
 	}
-	h := newHiddenTable(c.w.lastID.Add(1), of)
+	h := &hiddenTable{id: c.w.lastID.Add(1)}
 	h.tree, err = tree.MoveToNew(sqlite.Unquote(h.internal("")))
 	if err != nil {
 		return err
 	}
 	c.discarded = append(c.discarded, h)
-	return h.register(c.db)
+	return register(c.db, h.id)
 }

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,9 +80,6 @@ func (s *statistics) isDue(writes int64) bool {
 // continue meanwhile. It is not safe for concurrent use with itself.
 func (w *Writer) Analyze(ctx context.Context) error {
 	built := w.set.filter((*Table).IsBuilt)
-	if err := errors.Join(w.measureLegacyTables(ctx), w.scanLegacyDates(ctx)); err != nil {
-		return err
-	}
 	for _, t := range built {
 		if err := w.countIfDue(ctx, t); err != nil {
 			return err
@@ -98,7 +94,7 @@ func (w *Writer) countIfDue(ctx context.Context, t *Table) error {
 	var due bool
 	w.File.Inspect(func() {
 		w.set.Inspect(func() { writes = t.progress.Growth.Writes })
-		due = !t.dropped && len(t.outdated) == 0 && t.statistics.isDue(writes)
+		due = !t.dropped && t.statistics.isDue(writes)
 		t.statistics.seen = writes
 		s = t.beginScan()
 	})

@@ -125,10 +125,7 @@ func (s *Set) ReplacementReason(t *Table) string {
 
 // IsOutdated reports whether the table is about to be replaced although its resource is unchanged.
 func (t *Table) IsOutdated() bool {
-	l := t.Capture.NewestLayout.Load()
-	hasOldLayout := !t.Def.Layout.Equal(l) || l.LacksSourceTypes()
-	needsRebuild, _ := t.needsRebuild()
-	return hasOldLayout || needsRebuild
+	return !t.Def.Layout.Equal(t.Capture.NewestLayout.Load())
 }
 
 // BuildProgress returns the Fraction of the last commit, and reports false once the table is built. It needs no lock.

@@ -29,14 +29,12 @@ type Table struct {
 	// Capture needs no lock. It is zero unless the view is captured.
 	Capture Capture
 
-	// The next five fields change under both the file lock and the write lock. Either lock suffices to read them.
+	// The next four fields change under both the file lock and the write lock. Either lock suffices to read them.
 	Def     Definition
 	Names   indexes.Names
 	dropped bool
-	// builds lists the indexes that are being built. outdated lists those of Def that an earlier release has not created
-	// in their current form.
-	builds   []*indexes.Build
-	outdated []indexes.Index
+	// builds lists the indexes that are being built.
+	builds []*indexes.Build
 
 	o  *Options
 	id int64
@@ -73,11 +71,7 @@ func newTable(o *Options, id int64, d Definition) (*Table, error) {
 	t.KeepsHistory = d.Spec.History
 	t.define(d)
 	t.progress.Cursors = map[uint32]Cursor{}
-	t.progress.Corrected = true
-	t.progress.Int64Text = true
-	t.progress.ZoneNames = true
-	t.progress.Base = new(emptySize)
-	t.progress.Cleared = new(int64)
+	t.progress.Base = emptySize
 	t.Capture.NewestLayout.Store(d.Layout)
 	if p.Captured && len(t.Shards) > 0 {
 		t.Capture.Coverage = o.Coverage.Shard(t.Shards[0])
@@ -113,17 +107,22 @@ func (t *Table) MayHaveErrors() bool { return t.progress.Errors > 0 || t.KeepsHi
 
 // IsBuilt reports whether the table has reached the end of every shard. The caller holds the read lock.
 func (t *Table) IsBuilt() bool {
-	if t.Def.IsPlaceholder() {
-		return false
-	}
+	return !t.Def.IsPlaceholder() && t.hasReachedEnd()
+}
+
+// AwaitsSource reports whether the table is a placeholder that has read the whole log without finding a definition.
+func (t *Table) AwaitsSource() bool {
+	return t.Def.IsPlaceholder() && t.hasReachedEnd() && t.Capture.NewestLayout.Load() == nil
+}
+
+func (t *Table) hasReachedEnd() bool {
 	return !slices.ContainsFunc(t.Def.Topic.Shards, func(shard uint32) bool { return !t.progress.Cursors[shard].Built })
 }
 
 // Computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
 // the read lock.
 func (t *Table) Computes(want *Definition) bool {
-	_, superseded := t.needsRebuild()
-	if superseded || !t.Def.Layout.Equal(want.Layout) {
+	if !t.Def.Layout.Equal(want.Layout) {
 		return false
 	}
 	a, b := t.Def.Spec, want.Spec
@@ -166,7 +165,7 @@ func (t *Table) create(db *dbfile.Conn, n indexes.Names) error {
 	if err := t.summaries.Create(db.Raw(), n.Rows); err != nil {
 		return err
 	}
-	return db.Exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
+	return register(db, t.id)
 }
 
 // IsValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the

@@ -1,10 +1,6 @@
 package tables
 
-import (
-	"slices"
-
-	"github.com/gesta-db/gesta/internal/view/dbfile"
-)
+import "slices"
 
 // A column without a type must be converted for a comparison with a key, which rules out some plans. That is unnecessary
 // for a text column: one that has never held a number.
@@ -37,14 +33,12 @@ func (t *Table) observeValues(row []any) {
 	}
 }
 
-// loadTextColumns restores the text columns of a table from its file. After an error, the table has none.
-func (t *Table) loadTextColumns(db *dbfile.Conn) (err error) {
-	columns := t.progress.TextColumns
-	if columns == nil {
-		columns, err = t.findTextColumns(db)
+// loadTextColumns restores what textColumns has returned, if the table has been written.
+func (t *Table) loadTextColumns() {
+	if t.progress.TextColumns == nil {
+		return
 	}
 	for i := range t.onlyText {
-		t.onlyText[i].Store(err == nil && slices.Contains(columns, i))
+		t.onlyText[i].Store(slices.Contains(t.progress.TextColumns, i))
 	}
-	return err
 }

@@ -70,14 +70,14 @@ func (t *Table) writeRows(db *dbfile.Conn, write func(*dbfile.Conn) error) (g gr
 
 // measureBase scans a table, and returns the value of progress.Base. It uses one statement, so the progress that it
 // reads describes the same rows.
-func (s scan) measureBase(conn *sqlite.Conn) (*size, error) {
+func (s scan) measureBase(conn *sqlite.Conn) (size, error) {
 	sql := fmt.Sprintf(`select (select count(*) from %[1]s) - coalesce(progress ->> '$.growth.rows', 0),
 		(select sum((select pgsize from dbstat where name = o.name and aggregate = true)) from sqlite_schema o
 			where tbl_name glob '@%[2]d *' or tbl_name in
 				(?1, ?2, ?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
 		) - coalesce(progress ->> '$.growth.bytes', 0)
 		from "@tables" where id = %[2]d`, s.names.Rows, s.t.id)
-	base := &size{}
+	var base size
 	err := conn.Query(sql, func(row *sqlite.Stmt) error {
 		base.Rows = row.Column(0).Int()
 		base.Bytes = row.Column(1).Int()
@@ -97,14 +97,10 @@ func (w *Writer) measure(conn *sqlite.Conn, t *Table) error {
 	})
 }
 
-// MeasuredSize returns the number of rows and bytes. It reports false until the table of an earlier release has been
-// measured, which is published.
-func (t *Table) MeasuredSize() (rows, bytes uint64, isKnown bool) {
+// Size returns the number of rows and bytes.
+func (t *Table) Size() (rows, bytes uint64) {
 	p := &t.progress
-	if p.Base == nil {
-		return 0, 0, false
-	}
-	return uint64(p.Base.Rows + p.Growth.Rows), uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes)), true
+	return uint64(p.Base.Rows + p.Growth.Rows), uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes))
 }
 
 // usage describes the rows of a table that have errors.

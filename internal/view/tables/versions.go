@@ -70,9 +70,6 @@ func (s *Set) SelectTables(want *Definition) (chosen Selection) {
 		if t.Def.Serving {
 			chosen.Serving = t
 		}
-		if needed, _ := t.needsRebuild(); needed {
-			continue
-		}
 		if t.Computes(want) && t.Def.Serving {
 			candidates = slices.Insert(candidates, 0, t)
 		} else if t.Computes(want) {
@@ -108,7 +105,7 @@ func (s *Set) SelectTables(want *Definition) (chosen Selection) {
 // fits reports whether the table has the rows of a state version. Any table fits nil.
 func (t *Table) fits(version *uint32, d entity.Deployment) bool {
 	p := &t.progress
-	isProvisional := p.LackedHandler || (p.Inferred && !d.HasLegacyNodes) || (p.Misdeclared != 0 && p.Misdeclared != d.Profiles)
+	isProvisional := p.LackedHandler || (p.Misdeclared != 0 && p.Misdeclared != d.Profiles)
 	switch {
 	case version == nil:
 		return true

@@ -16,8 +16,6 @@ const (
 	SpecialDates
 	// DistantDates are also misplaced as text.
 	DistantDates
-	// UnknownDates may be of any kind, because the column has yet to be read.
-	UnknownDates
 )
 
 // DatesIn classifies a date, or the dates in a JSON array. Other text counts as DistantDates.
@@ -52,10 +50,6 @@ func (t *SourceType) WithDates(kind Dates) *SourceType {
 	if kind >= DistantDates {
 		with.description = "a date with values before the year 1 or after 9999"
 		with.understood &^= opRange | opSort
-	}
-	if kind == UnknownDates {
-		with.description = "a date that this node is still checking for values such as infinity after an upgrade"
-		with.advice = "try again later, or write cast(x as text) if all dates lie in the years 1 to 9999"
 	}
 	return &with
 }
