@@ -58,6 +58,8 @@ type ViewService interface {
 	Progress(ctx context.Context, views []string) []*gestav1.ViewStatus
 	// BuildNotes describes the views that this node cannot serve until it has built them. It does not block.
 	BuildNotes() []string
+	// IsRebuildingForUpgrade reports whether a rolling upgrade must wait for this node's views. It does not block.
+	IsRebuildingForUpgrade() bool
 	// CheckSummary returns why a view with a plain name cannot have one of its summaries, or nil.
 	CheckSummary(view string, spec *resource.View, name string) error
 	Close()
@@ -168,6 +170,21 @@ func (n *Node) viewBuildNotes() []string {
 		return nil
 	}
 	return n.views.BuildNotes()
+}
+
+// viewUpgradeReasons returns why a rolling upgrade must not stop the next node yet, or nil.
+func (n *Node) viewUpgradeReasons() []string {
+	switch {
+	case n.engine.host.Meta().IsUpgraded():
+		return nil
+	case n.starting.gateway.Load() == nil: // n.views may not be set, but the other nodes already report this one's state
+		return []string{"the node is starting"}
+	case n.views == nil || !n.views.IsRebuildingForUpgrade():
+		return nil
+	}
+	const reason = "this node is rebuilding its views after an upgrade, and forwards their queries; " +
+		"wait until it is ready before you stop another node"
+	return append([]string{reason}, n.views.BuildNotes()...)
 }
 
 // erasedInViews reports which removals the files of this node's views reflect.

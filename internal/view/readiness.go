@@ -26,7 +26,8 @@ func (s *Store) Progress(ctx context.Context, views []string) []*gestav1.ViewSta
 	defer cancel()
 	for _, r := range methodProgress.Broadcast(ctx, s.o.Peers, views) {
 		all = append(all, r.Response.GetViews()...)
-		if r.Err == nil || errs.CodeOf(r.Err) == errs.Unsupported { // such a node maintains no views
+		// A node that a program embeds without views lacks the method. If it counted as stalled, no start would succeed.
+		if r.Err == nil || errs.CodeOf(r.Err) == errs.Unsupported {
 			continue
 		}
 		reason := fmt.Sprintf("the node has not reported its status: %v", r.Err)

@@ -12,6 +12,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/base/notice"
 	"github.com/gesta-db/gesta/internal/event"
@@ -35,6 +36,8 @@ type Meta interface {
 	// IsSoleVoter reports whether Refresh has nothing to wait for, and HasLeader whether this node knows the leader.
 	IsSoleVoter() bool
 	HasLeader() bool
+	// IsUpgraded reports whether no member can run the previous release.
+	IsUpgraded() bool
 	ResourceVersion() uint64
 	RebuildView(ctx context.Context, name string) error
 }
@@ -70,11 +73,12 @@ type Sizes struct {
 }
 
 // Store maintains this node's views. It is safe for concurrent use. It only connects the parts that do the work and
-// serves queries from them: its fields never change, and only queries refer to it.
+// serves queries from them: only queries refer to it, and only rebuilt ever changes.
 type Store struct {
 	o       *Options
 	stop    context.CancelFunc
 	stopped chan struct{}
+	rebuilt atomic.Bool // see watchRebuild
 
 	tables     *tables.Set
 	dir        *dbfile.Dir
@@ -123,11 +127,12 @@ func Open(o Options) *Store {
 	go func() {
 		defer close(s.stopped)
 		defer unregister()
-		var refreshers sync.WaitGroup
-		defer refreshers.Wait()
+		var workers sync.WaitGroup
+		defer workers.Wait()
 		for range maxRefreshes {
-			refreshers.Go(func() { s.refresher.run(ctx) })
+			workers.Go(func() { s.refresher.run(ctx) })
 		}
+		workers.Go(func() { s.watchRebuild(ctx) })
 		s.reconciler.Run(ctx)
 	}()
 	return s
