@@ -27,6 +27,9 @@ type Call struct {
 	Created                 bool // success is reported with status 201
 	File                    bool // the body is raw text, passed to SetFile
 
+	// WhileGated is set if a node serves the call while it waits for the cluster's feature level.
+	WhileGated bool
+
 	topic    protoreflect.FieldDescriptor // request field that names the topic; nil if there is none
 	prefix   string                       // prepended to the topic
 	fixed    proto.Message                // request with the fields that the route implies
@@ -61,6 +64,7 @@ func (r callSpec) call() *Call {
 	}
 	m := d.(protoreflect.MethodDescriptor)
 	c := &Call{RPC: r.rpc, Permission: r.permission, Method: m, Created: r.created, File: r.file, prefix: r.prefix, fixed: newMessage(m.Input())}
+	c.WhileGated = r.whileGated
 	c.topic = m.Input().Fields().ByName(protoreflect.Name(r.topic))
 	words := strings.Fields(r.http)
 	if len(words) == 0 {

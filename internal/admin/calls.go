@@ -25,6 +25,9 @@ type callSpec struct {
 	// file means that the body is raw text of any media type. It is stored in the first field, which is a list of
 	// files.
 	file bool
+	// whileGated means that a node serves the call while it waits for the cluster's feature level. It marks the calls
+	// with which an operator finds and removes the node that blocks the level.
+	whileGated bool
 }
 
 // callSpecs lists every call of the admin API.
@@ -51,14 +54,14 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Handlers_CheckBuild_FullMethodName, permission: authz.Read, topic: "kind"},
 	{rpc: gestav1.Handlers_Load_FullMethodName, permission: authz.Read, topic: "kind"},
 	{rpc: gestav1.Handlers_CheckEvents_FullMethodName, permission: authz.Read, topic: "kind"}, // it also checks authz.Append
-	{rpc: gestav1.Cluster_Status_FullMethodName, permission: authz.Discover, http: "GET /v1/cluster"},
+	{rpc: gestav1.Cluster_Status_FullMethodName, permission: authz.Discover, http: "GET /v1/cluster", whileGated: true},
 	{rpc: gestav1.Cluster_Add_FullMethodName, permission: authz.Admin, http: "POST /v1/cluster/nodes"},
-	{rpc: gestav1.Cluster_GetNode_FullMethodName, permission: authz.Observe, http: "GET /v1/cluster/nodes/{node}"},
-	{rpc: gestav1.Cluster_Remove_FullMethodName, permission: authz.Operate, http: "DELETE /v1/cluster/nodes/{node}"},
-	{rpc: gestav1.Cluster_ListNodeDependents_FullMethodName, permission: authz.Operate, http: "GET /v1/cluster/nodes/{node}/dependents"},
+	{rpc: gestav1.Cluster_GetNode_FullMethodName, permission: authz.Observe, http: "GET /v1/cluster/nodes/{node}", whileGated: true},
+	{rpc: gestav1.Cluster_Remove_FullMethodName, permission: authz.Operate, http: "DELETE /v1/cluster/nodes/{node}", whileGated: true},
+	{rpc: gestav1.Cluster_ListNodeDependents_FullMethodName, permission: authz.Operate, http: "GET /v1/cluster/nodes/{node}/dependents", whileGated: true},
 	{rpc: gestav1.Cluster_Drain_FullMethodName, permission: authz.Operate, http: "POST /v1/cluster/nodes/{node}/drain draining=true"},
 	{rpc: gestav1.Cluster_Drain_FullMethodName, permission: authz.Operate, http: "POST /v1/cluster/nodes/{node}/undrain draining=false"},
-	{rpc: gestav1.Cluster_ListShards_FullMethodName, permission: authz.Discover, http: "GET /v1/shards"},
+	{rpc: gestav1.Cluster_ListShards_FullMethodName, permission: authz.Discover, http: "GET /v1/shards", whileGated: true},
 	{rpc: gestav1.Cluster_AddShard_FullMethodName, permission: authz.Operate, http: "POST /v1/shards", created: true},
 	{rpc: gestav1.Cluster_Transfer_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/transfer"},
 	{rpc: gestav1.Cluster_MoveShard_FullMethodName, permission: authz.Operate, http: "POST /v1/shards/{shard}/move"},

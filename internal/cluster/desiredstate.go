@@ -13,8 +13,7 @@ import (
 // firstShard is the number of a cluster's initial shard.
 const firstShard = 1
 
-// updateDesiredState runs on the meta group's leader. It chooses shard placements, preferred leaders and the feature
-// level.
+// updateDesiredState runs on the meta group's leader. It chooses shard placements and preferred leaders.
 func (r *reconciler) updateDesiredState() error {
 	ctx, cancel := r.life.proposeContext()
 	defer cancel()
@@ -38,10 +37,7 @@ func (r *reconciler) updateDesiredState() error {
 			return err
 		}
 	}
-	if err := r.rescuer.rescue(ctx); err != nil {
-		return err
-	}
-	return r.raiseFeatureLevel(ctx)
+	return r.rescuer.rescue(ctx)
 }
 
 // founderWaitTimeout is how long the first shard waits for founders to register, which is how their zones become known.
@@ -81,20 +77,6 @@ func (r *reconciler) founderMembers() (members []meta.Member, registered bool) {
 		members = append(members, m)
 	}
 	return members, registered
-}
-
-// raiseFeatureLevel raises the feature level to the highest one that every member supports and that needs no operator
-// request. It waits for all founders, which are members even before they register.
-func (r *reconciler) raiseFeatureLevel(ctx context.Context) error {
-	level := min(r.roster.meta.SupportedFeatureLevel(), meta.FeatureAutomatic)
-	if level <= r.roster.meta.FeatureLevel() || len(r.roster.AbsentFounders()) > 0 {
-		return nil
-	}
-	if err := r.roster.meta.RaiseFeatureLevel(ctx, level); err != nil {
-		return err
-	}
-	r.o.Logger.Info("raised the cluster feature level; older versions can no longer join", "feature_level", level)
-	return nil
 }
 
 // placeNewShard places a new shard. It fails if the shard would have no reachable quorum.

@@ -1,10 +1,6 @@
 package cluster
 
-import (
-	"context"
-
-	"github.com/gesta-db/gesta/internal/base/errs"
-)
+import "context"
 
 // completeRecovery completes a forced recovery after the data directory has been opened. Every shard gets a new
 // history, so that positions beyond this directory's data are rejected permanently, and all other nodes are removed, so
@@ -38,6 +34,13 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 			return err
 		}
 	}
+	// An earlier release may have written the directory, and would ignore some of the pauses below.
+	if err := h.roster.meta.PutMember(ctx, h.o.Self); err != nil {
+		return err
+	}
+	if err := h.reconciler.raiseFeatureLevel(ctx); err != nil {
+		return err
+	}
 	// This may be a copy that runs alongside the real cluster. It must not contact external systems, or displace the
 	// real cluster there, until an operator resumes it.
 	if err := h.AutoPause(ctx); err != nil {
@@ -59,13 +62,7 @@ func (h *Host) AutoPause(ctx context.Context) error {
 		return err
 	}
 	if topics := m.RetentionTopics(false); len(topics) > 0 {
-		// The pause needs a feature level that the release which wrote the directory may not have supported.
-		if err := h.reconciler.registerWithin(ctx); err != nil {
-			return err
-		}
-		if err := m.PauseRetention(ctx, topics, true); errs.CodeOf(err) == errs.Unsupported {
-			h.o.Logger.Warn("retention policies remain in effect", "error", err)
-		} else if err != nil {
+		if err := m.PauseRetention(ctx, topics, true); err != nil {
 			return err
 		}
 	}

@@ -114,11 +114,8 @@ func (rd *readiness) Ready() (bool, []string) {
 		if o, known := m.Member(rd.roster.self); known && o.Peer != rd.o.Self.Peer {
 			reason = append(reason, "new peer address "+rd.o.Self.Peer+" is not registered with the leader yet")
 		}
-		// The other nodes would refuse new features, and ask for an upgrade of this one.
-		if o, known := m.Member(rd.roster.self); known && o.Feature < rd.o.Self.Feature && m.Status().Leader != 0 {
-			reason = append(reason, "this node's upgrade is not registered with the leader yet")
-		}
 	}
+	reason = append(reason, rd.levelReasons()...)
 	return len(reason) == 0, reason
 }
 

@@ -94,6 +94,7 @@ func (r *reconciler) reconcile() {
 	r.manager.staggerTicks()
 	r.health.recomputeFromReports()
 	logFailure(r.o.Logger, "register this node", r.register())
+	logFailure(r.o.Logger, "raise the feature level", r.reconcileFeatureLevel())
 	logFailure(r.o.Logger, "recover a shard from its surviving replica", r.rescuer.recoverAsSurvivor())
 	r.manager.openShards()
 	r.manager.closeShards()

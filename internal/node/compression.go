@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/shard"
 )
@@ -41,7 +42,7 @@ func (e *engine) newCompression(c *Config, clock clock.Clock) (*shard.Compressio
 	}
 	return &shard.Compression{
 		Cutoff: func() time.Time {
-			if c.CompressAfter == compressAuto && !e.host.Meta().CompressesByDefault() {
+			if e.host.FeatureLevel() < meta.MinFeatureLevel { // shards open before the gate
 				return time.Time{}
 			}
 			return clock.Now().Add(-age)

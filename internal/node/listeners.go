@@ -132,6 +132,15 @@ func (all listeners) open(g *gateway.Gateway) {
 	}
 }
 
+// openGated makes the servers of the admin API pass on the calls with admin.Call.WhileGated.
+func (all listeners) openGated(g *gateway.Gateway) {
+	for _, l := range all {
+		if d, ok := l.server.(interface{ OpenGated(*gateway.Gateway) }); ok {
+			d.OpenGated(g)
+		}
+	}
+}
+
 // setReady reports the node's readiness to the servers that expose it to clients.
 func (all listeners) setReady(ready bool) {
 	for _, l := range all {

@@ -195,6 +195,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 			return err
 		}
 	}
+	if err := n.awaitFeatureLevel(ctx); err != nil {
+		return err
+	}
 	if n.folds != nil {
 		n.folds.Load(n.engine.runNumber())
 	}

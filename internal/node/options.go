@@ -139,7 +139,7 @@ func WithOnListen(onListen func(*Node)) Option { return func(o *options) { o.onL
 // WithFS makes the node store its data on fsys instead of the operating system's file system.
 func WithFS(fsys vfs.FS) Option { return func(o *options) { o.fs = fsys } }
 
-// WithFeatureLevel makes the node behave like an older release that supports only the given feature level.
+// WithFeatureLevel makes the node announce another feature level than this release's, for tests.
 func WithFeatureLevel(level uint32) Option { return func(o *options) { o.feature = level } }
 
 // WithClock replaces the node's wall clock. Timeouts and tickers still use the system clock.

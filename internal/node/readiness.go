@@ -14,6 +14,8 @@ type readiness struct {
 	waitReason atomic.Pointer[string] // the reason why the log cannot be opened yet
 	host       atomic.Pointer[cluster.Host]
 	gateway    atomic.Pointer[gateway.Gateway]
+	// gateReason is set while the node waits for the cluster's feature level.
+	gateReason atomic.Pointer[func() string]
 	// certificates is nil if the node has no certificate.
 	certificates *certificates
 }
@@ -32,6 +34,9 @@ func (r *readiness) Ready() (bool, []gateway.Check) {
 		if cut := r.certificates.peerCertExpired(); cut != "" {
 			reason = strings.TrimSuffix(cut+"; "+reason, "; ")
 		}
+	}
+	if gateReason := r.gateReason.Load(); gateReason != nil {
+		reason = (*gateReason)()
 	}
 	return false, []gateway.Check{{Name: "starting", Reason: cmp.Or(reason, "the node is opening its event log; see the server log for progress")}}
 }

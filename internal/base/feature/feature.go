@@ -40,6 +40,14 @@ const (
 	Summaries = 11
 )
 
+// The range of levels at which this release serves clients.
+const (
+	// MinLevel is the level of release 0.7, the oldest from which a rolling upgrade can start.
+	MinLevel = 11
+	// MaxLevel is the level of this release.
+	MaxLevel = 12
+)
+
 // Requirement is a feature with the level that introduced it.
 type Requirement struct {
 	Level uint32

@@ -31,15 +31,21 @@ type catalog struct {
 	resourcesChanged chan struct{}
 	topicsChanged    chan struct{} // likewise for the set of topics
 	timersChanged    chan struct{} // likewise for Timers and the feature level
+	levelChanged     chan struct{} // likewise for the feature level
 }
 
-// setState publishes a new state, and wakes the waiters for resources, topics or timers if those have changed.
+// setState publishes a new state, and wakes the waiters for the parts that have changed.
 func (c *catalog) setState(next *state) {
 	next.summarize()
 	was := c.state.Swap(next)
 	if was == nil || was.Timers != next.Timers || was.Feature != next.Feature {
 		c.watchMu.Lock()
 		broadcast(&c.timersChanged)
+		c.watchMu.Unlock()
+	}
+	if was == nil || was.Feature != next.Feature {
+		c.watchMu.Lock()
+		broadcast(&c.levelChanged)
 		c.watchMu.Unlock()
 	}
 	resourcesChanged := was == nil || was.ResourcesIndex != next.ResourcesIndex
@@ -258,9 +264,17 @@ func (c *catalog) Shard(number uint32) (Shard, bool) {
 // FeatureLevel returns the cluster's feature level.
 func (c *catalog) FeatureLevel() uint32 { return c.state.Load().Feature }
 
+// WatchFeatureLevel returns the cluster's feature level, and a channel that is closed when it changes.
+func (c *catalog) WatchFeatureLevel() (level uint32, changed <-chan struct{}) {
+	c.watchMu.Lock()
+	changed = c.levelChanged
+	c.watchMu.Unlock()
+	return c.FeatureLevel(), changed // Load the state after the channel, so that no change is missed.
+}
+
 // IsUpgraded reports whether the cluster has level 12, from which no member can run release 0.7. Whatever that release
 // would misread waits for it.
-func (c *catalog) IsUpgraded() bool { return c.FeatureLevel() >= 12 }
+func (c *catalog) IsUpgraded() bool { return c.FeatureLevel() >= MaxFeatureLevel }
 
 // SupportedFeatureLevel returns the highest feature level that every member supports, or 0 if there are no members.
 func (c *catalog) SupportedFeatureLevel() uint32 {

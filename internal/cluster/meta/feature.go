@@ -23,11 +23,10 @@ const (
 	FeatureDeclaredTypes = feature.DeclaredTypes
 	FeatureSummaries     = feature.Summaries
 
+	// MinFeatureLevel is the level that a cluster needs before this release serves clients.
+	MinFeatureLevel = feature.MinLevel
 	// MaxFeatureLevel is the highest level that this release supports.
-	MaxFeatureLevel = FeatureSummaries
-	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
-	// use of one of its features, so that a downgrade remains possible until then.
-	FeatureAutomatic = FeatureLayouts
+	MaxFeatureLevel = feature.MaxLevel
 )
 
 // requiredLevel returns the highest feature level that any part of a command requires, and a description of that part.
@@ -85,7 +84,7 @@ func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what strin
 			return err
 		}
 		registered := m.SupportedFeatureLevel() >= level && (m.o.FoundersRegistered == nil || m.o.FoundersRegistered())
-		if level > FeatureAutomatic && registered {
+		if registered {
 			if err := m.RaiseFeatureLevel(ctx, level); err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -37,7 +38,7 @@ type Options struct {
 // Server serves Gesta's gRPC API on one listener.
 type Server struct {
 	*rpc.Server
-	gw     *gateway.Gateway // set by Open, before any call is served
+	gw     *gateway.Gateway // set by Open or OpenGated, before any call is served
 	attach attachFunc
 
 	consumers func(*Consumer) error
@@ -70,11 +71,22 @@ func New(o Options) *Server {
 
 // Open starts passing calls to the gateway.
 func (srv *Server) Open(g *gateway.Gateway) {
-	srv.gw = g
+	if srv.gw == nil { // after OpenGated, calls may be reading it
+		srv.gw = g
+	}
 	if !g.TracingEnabled() {
 		srv.traceSampleInterval = 0
 	}
 	srv.Server.Open(g)
+}
+
+// OpenGated is like Open, but only for the calls with admin.Call.WhileGated.
+func (srv *Server) OpenGated(g *gateway.Gateway) {
+	srv.gw = g
+	srv.OpenMethods(g, func(method string) bool {
+		c := admin.CallOf(method)
+		return c != nil && c.WhileGated
+	})
 }
 
 // Streams returns the number of open streams, including append streams, reads and attached handlers.

@@ -28,6 +28,9 @@ func (srv *Server) adminRoutes(routes []route) []route {
 			routes = append(routes, route{pattern: c.Path, needsGateway: true})
 		}
 		routes[i].set(c.Verb, srv.adminCall(c))
+		if c.WhileGated {
+			routes[i].whileGated = append(routes[i].whileGated, c.Verb)
+		}
 	}
 	return routes
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,9 +36,10 @@ type route struct {
 	post         handler
 	put          handler
 	del          handler
-	needsGateway bool // unavailable until Open
-	streaming    bool // GET responses may be unbounded and manage their own deadlines
-	streamsPost  bool // the same for POST
+	needsGateway bool     // unavailable until Open
+	whileGated   []string // the methods that OpenGated makes available
+	streaming    bool     // GET responses may be unbounded and manage their own deadlines
+	streamsPost  bool     // the same for POST
 }
 
 // The largest numbers of segments and parameters in any route. They size arrays, so that routing does not allocate.
@@ -152,7 +154,8 @@ func (srv *Server) dispatch(w http.ResponseWriter, c *call, found *route) error 
 		return err
 	}
 	if found.needsGateway {
-		if c.gw = srv.gw.Load(); c.gw == nil {
+		c.gw = srv.gw.Load()
+		if c.gw == nil || srv.gated.Load() && !slices.Contains(found.whileGated, c.Method) {
 			_, checks := srv.opts.Gateway.Ready()
 			return gateway.ErrStarting(checks)
 		}

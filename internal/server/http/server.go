@@ -96,6 +96,7 @@ const maxHeaderBytes = 64 << 10
 type Server struct {
 	opts       Options
 	gw         atomic.Pointer[gateway.Gateway]
+	gated      atomic.Bool // set between OpenGated and Open
 	routes     []route
 	httpServer *http.Server
 
@@ -125,7 +126,16 @@ func New(o Options) *Server {
 }
 
 // Open starts passing requests to the gateway.
-func (srv *Server) Open(g *gateway.Gateway) { srv.gw.Store(g) }
+func (srv *Server) Open(g *gateway.Gateway) {
+	srv.gw.Store(g)
+	srv.gated.Store(false)
+}
+
+// OpenGated is like Open, but only for the calls with admin.Call.WhileGated.
+func (srv *Server) OpenGated(g *gateway.Gateway) {
+	srv.gated.Store(true)
+	srv.gw.Store(g)
+}
 
 // Streams returns the number of open streaming reads (NDJSON and server-sent events).
 func (srv *Server) Streams() int { return int(srv.streams.Load()) }

@@ -56,7 +56,7 @@ func (srv *Server) interceptStream(
 	impl any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
 	builtin := isBuiltin(info.FullMethod)
-	if !builtin && srv.Gateway() == nil {
+	if !builtin && !srv.isOpen(info.FullMethod) {
 		_, checks := srv.opts.Starting.Ready()
 		return srv.status(gateway.ErrStarting(checks))
 	}

@@ -73,8 +73,10 @@ type Options struct {
 
 // Server serves gRPC on one listener. Register all services before calling Serve.
 type Server struct {
-	opts       Options
-	gw         atomic.Pointer[gateway.Gateway] // nil until Open
+	opts Options
+	gw   atomic.Pointer[gateway.Gateway] // nil until Open or OpenMethods
+	// only selects the methods that are served between OpenMethods and Open. It is nil at other times.
+	only       atomic.Pointer[func(method string) bool]
 	grpcServer *grpc.Server
 	health     *health.Server
 	codec      Codec
@@ -147,7 +149,25 @@ func (srv *Server) MaxRecvSize() int {
 }
 
 // Open sets the gateway and starts passing calls to the services.
-func (srv *Server) Open(g *gateway.Gateway) { srv.gw.Store(g) }
+func (srv *Server) Open(g *gateway.Gateway) {
+	srv.gw.Store(g)
+	srv.only.Store(nil)
+}
+
+// OpenMethods is like Open for the methods that only accepts. The others remain unavailable until Open is called.
+func (srv *Server) OpenMethods(g *gateway.Gateway, only func(method string) bool) {
+	srv.only.Store(&only)
+	srv.gw.Store(g)
+}
+
+// isOpen reports whether calls of a method are passed to its service.
+func (srv *Server) isOpen(method string) bool {
+	if srv.Gateway() == nil {
+		return false
+	}
+	only := srv.only.Load()
+	return only == nil || (*only)(method)
+}
 
 // Gateway returns the gateway. It is never nil while a service is handling a call.
 func (srv *Server) Gateway() *gateway.Gateway { return srv.gw.Load() }

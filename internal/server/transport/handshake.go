@@ -12,6 +12,7 @@ import (
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
@@ -110,13 +111,15 @@ func errRejected(c errs.Code, reason, format string, args ...any) *errs.Error {
 }
 
 // checkCompatible verifies that this node may communicate with the sender of h. If unary is set, either node may still
-// lack a cluster, and feature levels are not compared.
+// lack a cluster, and the active feature levels are not compared.
 func (s *handshaker) checkCompatible(h *peerv1.Hello, unary bool) error {
 	self := s.self.Load()
 	switch {
 	case h.GetProtocol() < oldestProtocol || h.GetOldestProtocol() > protocol:
 		return errRejected(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
 			h.GetNode(), h.GetVersion(), h.GetOldestProtocol(), h.GetProtocol(), self.Node, self.Version, oldestProtocol, protocol)
+	case h.GetFeature() < feature.MinLevel:
+		return errRejected(errs.Unsupported, "feature", "node %s runs %s; a rolling upgrade needs 0.7 or later; stop all nodes, and start them with this release", h.GetNode(), h.GetVersion())
 	case !unary && (h.GetCluster() == "") != (self.Cluster == ""):
 		return errRejected(errs.Unavailable, reasonBootstrapping, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "" && event.OriginalCluster(h.GetCluster()) == event.OriginalCluster(self.Cluster):
