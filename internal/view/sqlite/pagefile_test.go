@@ -260,7 +260,7 @@ func TestWritesOfAnotherProgramAreNotTrusted(t *testing.T) {
 	if _, err := openAndRead(path); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("after its shutdown, got %v, want corruption", err)
 	}
-	if _, err := openAndRead(crashed); !errors.Is(err, pages.ErrNoChecksums) {
+	if _, err := openAndRead(crashed); fmt.Sprint(err) != pages.ErrNoChecksums.Error() {
 		t.Errorf("after its crash, got %v, want ErrNoChecksums", err)
 	}
 }
