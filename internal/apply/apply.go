@@ -157,9 +157,6 @@ func (s *Server) validate(ctx context.Context, all []*resource.Declaration, opts
 
 // commit stores a plan unless resources have changed since its validation, and waits until it takes effect.
 func (s *Server) commit(ctx context.Context, p *plan) (err error) {
-	if err := s.levels.requireCompiledLevels(ctx, p); err != nil {
-		return err
-	}
 	_, p.version, err = s.store.ApplyResources(ctx, *p.changeSet)
 	if err != nil {
 		return err

@@ -80,7 +80,6 @@ func (p *buildPlan) prepare(ctx context.Context) error {
 		p.completeResources,
 		p.authorizeStored,
 		p.selectChanges,
-		p.checkResourceLevels,
 		p.lockConstrainedTopics,
 		p.reportSkipped,
 		p.findAbandoned,
@@ -112,11 +111,8 @@ func (p *buildPlan) read(context.Context) (err error) {
 	return checkSize(p.files)
 }
 
-// checkCluster refuses a build that the nodes do not support, or whose kinds belong to another service.
+// checkCluster refuses a build with views that this node cannot maintain, or whose kinds belong to another service.
 func (p *buildPlan) checkCluster(ctx context.Context) error {
-	if err := p.Cluster.CheckFeatureLevel(resource.StartedBuilds.Level, resource.StartedBuilds.What); err != nil {
-		return err
-	}
 	if p.ViewProgress == nil && slices.ContainsFunc(p.files, isView) {
 		return errs.New(errs.Unsupported, "the build has views, but this node does not maintain any; "+
 			"set Options.Views to views.Engine() in the program that embeds it")
@@ -125,18 +121,6 @@ func (p *buildPlan) checkCluster(ctx context.Context) error {
 		return nil
 	}
 	return p.Runtime.CheckService(ctx, p.hello)
-}
-
-// checkResourceLevels refuses a build whose resources need a feature level that a node does not support. The commit would
-// refuse it too, but a rehearsal does not commit. It would pass a view with summaries while a node runs 0.6.
-func (p *buildPlan) checkResourceLevels(context.Context) error {
-	for _, item := range itemsOf(p.changed, false) {
-		required := item.Requirement()
-		if err := p.Cluster.CheckFeatureLevel(required.Level, required.What); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // kinds returns the build's types.
@@ -311,9 +295,6 @@ func (p *buildPlan) validateChanges(ctx context.Context) (err error) {
 		for _, note := range c.result.Notes {
 			p.note(describeResource(c.Kind, c.Name) + ": " + strings.TrimPrefix(note, "warning: "))
 		}
-	}
-	if warning := p.server.levels.features.LevelWarning(resource.StartedBuilds.Level); warning != "" {
-		p.note("the build uses start: " + warning)
 	}
 	return nil
 }

@@ -36,7 +36,6 @@ type Cluster interface {
 	DroppedTopics() map[string][]uint32
 	// WasDropped reports whether a topic was deleted with its events, and has not been recreated.
 	WasDropped(topic string) bool
-	CheckFeatureLevel(level uint32, what string) error
 	RebuildView(ctx context.Context, name string) error
 	ConfirmConstraint(ctx context.Context, name string, change uint64) error
 	WithdrawConstraint(ctx context.Context, name string, change uint64) error

@@ -9,8 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// PlanResourceDeletion runs the checks of DeleteResource and describes the consequences, without changing anything. It
-// is a call of its own because an older node would ignore a dry_run field in DeleteResourceRequest, and delete.
+// PlanResourceDeletion runs the checks of DeleteResource and describes the consequences, without changing anything.
 func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResourceDeletionRequest) (*gestav1.PlanResourceDeletionResponse, error) {
 	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {

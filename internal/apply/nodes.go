@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -48,7 +47,7 @@ func checkTimeout(deadline time.Time) time.Duration {
 // methodCheck is the peer method that checks whether a resource would currently work on a node.
 var methodCheck = peer.NewMethod[json.RawMessage, outcome]("resources.try")
 
-// checkRequest is the body of methodCheck. An older release neither sends nor reads the durations.
+// checkRequest is the body of methodCheck.
 type checkRequest struct {
 	resource.Resource
 	Timeout time.Duration `json:"check_timeout,omitempty"`
@@ -77,7 +76,7 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 		}
 		ctx = login.WithRequestStart(ctx, time.Now().Add(-r.Elapsed))
-		return s.connectivity.checkLocal(ctx, &r.Resource, nil, cmp.Or(r.Timeout, defaultTimeout/2)), nil
+		return s.connectivity.checkLocal(ctx, &r.Resource, nil, r.Timeout), nil
 	})
 }
 
@@ -210,14 +209,14 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 	return all
 }
 
-// checkRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
+// checkRemote checks a resource on another node. A node that is still starting counts as unreachable.
 func (cn *connectivity) checkRemote(ctx context.Context, node string, r *resource.Resource, deadline time.Time) outcome {
 	body, err := json.Marshal(checkRequest{*r, checkTimeout(deadline), time.Since(login.RequestStart(ctx))})
 	if err != nil {
 		return outcome{Code: errs.Internal, Message: err.Error()}
 	}
 	o, err := methodCheck.Send(ctx, cn.nodes.Sender(node).WithTimeout(time.Until(deadline)), body)
-	if err != nil && errs.CodeOf(err) != errs.Unsupported {
+	if err != nil {
 		return outcome{unreachable: true}
 	}
 	return o

@@ -26,7 +26,6 @@ type pipeline struct {
 	checkers     checkers
 	permissions  permissions
 	connectivity *connectivity
-	levels       levels
 	// checks run before the changes are stored. Their order is that of the notes, and decides which error is reported.
 	checks []check
 	// waits run afterwards, until the changes have taken effect.
@@ -81,7 +80,6 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 		connectivity: &connectivity{
 			checkers: all, self: o.Self, nodes: o.Nodes, authorizeExternal: o.AuthorizeExternal, logger: o.Logger,
 		},
-		levels: levels{features: o.Features},
 	}
 	captured := capturedTables{checkers: all, log: o.Log, definitions: o.Definitions}
 	types := &typeNotes{
@@ -122,7 +120,6 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 		subscriptions.runTrials,
 		advice(types.noteFindings),
 		backups.prepareBackups, // the last that can fail, because it has an effect
-		advice(p.levels.noteRaisedLevels),
 	}
 	p.waits = []step{audits.confirmAudit, schemas.awaitEnforcement, constraints.awaitConstraints}
 	return p

@@ -130,16 +130,6 @@ func (sc *schemaChecker) validateStoredEvents(ctx context.Context, p *plan) erro
 	return nil
 }
 
-// isExtendedSchema reports whether a resource is a schema that an older node may be unable to compile.
-func isExtendedSchema(d *resource.Declaration) bool {
-	spec, is := d.Body.(*resource.EventSchema)
-	if !is {
-		return false
-	}
-	compiled, _ := registry.Compile(d.Name, spec)
-	return compiled.Extended()
-}
-
 // versionsOf returns the schema versions as they were written, before file references are resolved.
 func versionsOf(all []*resource.Declaration) map[string]map[string]resource.SchemaVersion {
 	written := map[string]map[string]resource.SchemaVersion{}

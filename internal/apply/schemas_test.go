@@ -2,15 +2,12 @@ package apply
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
 )
@@ -61,40 +58,6 @@ func TestUnprunedDescriptorsAreKeptUntilTheSchemaChanges(t *testing.T) {
 		}
 		if keepStoredDescriptors(store, all); bytes.Equal(all[0].Spec, old.Spec) != c.kept {
 			t.Errorf("%q, %.70s: kept = %v, want %v", c.fields, c.source, !c.kept, c.kept)
-		}
-	}
-}
-
-// oldCluster refuses the feature level of extended schemas.
-type oldCluster struct {
-	Features
-	refusal error
-}
-
-func (c oldCluster) RequireFeatureLevel(_ context.Context, level uint32, _ string) error {
-	if level >= meta.FeatureMirrors {
-		return c.refusal
-	}
-	return nil
-}
-
-func TestExtendedSchemasNeedSupportOnAllNodes(t *testing.T) {
-	unsupported := errors.New("a node is too old")
-	s := New(Options{Features: oldCluster{refusal: unsupported}})
-	for version, want := range map[string]error{
-		`{json: {type: object, x-owner: shop, properties: {a: {format: uuid, pattern: "^a"}}}}`: nil,
-		`{json: {$ref: a.json}, refs: {a.json: {type: object}}}`:                                nil,
-		`{json: {discriminator: {}}}`:                                                           unsupported,
-		`{json: {format: int64}}`:                                                               unsupported,
-		`{json: {$defs: {a: {pattern: "(?!a)"}}}}`:                                              unsupported,
-		`{json: {$id: "https://a.example/b", $ref: a.json}, refs: {a.json: {type: object}}}`:    unsupported,
-	} {
-		all, err := resource.Read(resource.File{Text: []byte(`{kind: schema, name: s, topic: t, type: E, versions: {0: ` + version + `}}`)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.levels.requireCompiledLevels(t.Context(), planOf(t, nil, creation(all[0]))); !errors.Is(err, want) {
-			t.Errorf("%s: got %v, want %v", version, err, want)
 		}
 	}
 }

@@ -60,10 +60,9 @@ type Log interface {
 
 // Options holds the dependencies of a Server.
 type Options struct {
-	Store    Store
-	Log      Log
-	Access   Authorizer
-	Features Features
+	Store  Store
+	Log    Log
+	Access Authorizer
 	// Definitions returns the retained definitions of the captured tables in a shard. It may be nil.
 	Definitions func(ctx context.Context, shard uint32) ([]*tabledef.Table, error)
 	// AuthorizeExternal returns an error if the caller may not apply resources that connect to external systems.

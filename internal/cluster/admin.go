@@ -58,7 +58,7 @@ func (a *admin) TransferShard(ctx context.Context, number uint32, node string) e
 	if err := a.checkCanLead(ctx, number, to); err != nil {
 		return err
 	}
-	s.Leader, s.Pinned = to.Replica, m.FeatureLevel() >= meta.FeatureLayouts
+	s.Leader, s.Pinned = to.Replica, true
 	return m.PlaceShard(ctx, s, s.Replicas)
 }
 

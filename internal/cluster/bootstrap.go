@@ -68,7 +68,7 @@ func (b *bootstrapper) adopt(cluster string, founders []Founder) error {
 }
 
 // proposeEnforcedMode records in the meta group that this node bootstrapped the cluster with access control enforced.
-// It retries until there is a leader and all founders have started.
+// It retries until there is a leader.
 func (b *bootstrapper) proposeEnforcedMode() {
 	for b.roster.meta.InitEnforcedMode(b.life.ctx) != nil {
 		if retry.Sleep(b.life.ctx, reconcileInterval) != nil {

@@ -54,9 +54,8 @@ func (r *reconciler) createFirstShard(ctx context.Context) error {
 		return err
 	}
 	isNew := len(r.roster.Identity().Founders) > 0 && r.o.Recovered == nil
-	if isNew && r.o.Self.Feature >= meta.FeatureDeployments {
+	if isNew {
 		s.CreatedLevel = r.o.Self.Feature
-		s.CompressByDefault = true
 	}
 	return r.roster.meta.PutShard(ctx, s, 0)
 }

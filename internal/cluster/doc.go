@@ -26,7 +26,7 @@
 //   - An entity kind is served by handlers: application processes that attach to a node and decide its commands.
 //     A build is one version of a handler's code, and a state version is one format of an entity's snapshots.
 //   - A removal lock freezes a group's membership while the removal of a node is being checked and recorded.
-//   - The feature level is the cluster-wide version that enables features once every member supports them.
+//   - The feature level identifies the newest release that every member has reached; see featurelevel.go.
 //   - A rescue restarts one shard that has permanently lost its quorum from its best surviving replica. A forced
 //     recovery (gesta recover) turns one data directory into a cluster of its own. Both can lose events, so the shard
 //     forks: it starts a new history, comparable to a PostgreSQL timeline, and rejects positions from the lost part.

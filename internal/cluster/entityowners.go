@@ -124,9 +124,6 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 // states.
 func (s *ServiceHandlers) intersectReads(states *event.SnapshotSelector) *event.SnapshotSelector {
 	own := event.SnapshotSelector{Type: s.State, Versions: s.ReadableVersions}
-	if own.Versions == nil {
-		own.Versions = []uint32{s.Version}
-	}
 	if states != nil {
 		own.Versions = slices.DeleteFunc(slices.Clone(own.Versions), func(v uint32) bool { return !states.Has(own.Type, v) })
 	}

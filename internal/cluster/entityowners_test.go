@@ -9,8 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
-// TestCommonReadableStates checks the state versions that all builds of a service can read across nodes, including an
-// older node that reports only the version that it writes.
+// TestCommonReadableStates checks the state versions that all builds of a service can read across nodes.
 func TestCommonReadableStates(t *testing.T) {
 	node := func(id uint64, serving ...ServiceHandlers) Node {
 		n := Node{Member: meta.Member{Replica: id}}
@@ -25,7 +24,7 @@ func TestCommonReadableStates(t *testing.T) {
 	}
 	at := time.Unix(1, 0)
 	newer := ServiceHandlers{Kind: "order", Service: "orders", Processes: 1, Since: at, State: "order", Version: 4, ReadableVersions: []uint32{4, 3}}
-	older := ServiceHandlers{Kind: "order", Service: "orders", Since: at, State: "order", Version: 3}
+	older := ServiceHandlers{Kind: "order", Service: "orders", Since: at, State: "order", Version: 3, ReadableVersions: []uint32{3}}
 	// its builds have no version in common
 	apart := ServiceHandlers{Kind: "order", Service: "orders", Processes: 2, Since: at, State: "order", Version: 4, ReadableVersions: []uint32{}}
 	other := ServiceHandlers{Kind: "order", Service: "others", Since: at.Add(time.Hour), State: "other", Version: 1}

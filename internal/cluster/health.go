@@ -24,7 +24,7 @@ type Health struct {
 	// Serving lists the entity kinds that the node's handlers serve.
 	Serving []ServiceHandlers `json:"serving,omitempty"`
 	// HandlerOrigin and HandlerRevision identify the node's detailed report on its handlers, which the other nodes
-	// fetch. Older nodes leave them empty.
+	// fetch.
 	HandlerOrigin   string `json:"handler_origin,omitempty"`
 	HandlerRevision uint64 `json:"handler_revision,omitempty"`
 	// Stopping is set when the node is shutting down and accepts no new work.
@@ -43,7 +43,7 @@ type ServiceHandlers struct {
 	// AllowsRecreate is set if deleted entities may be recreated.
 	AllowsRecreate bool `json:"new_life,omitempty"`
 	// State and Version identify the states that the handlers write. ReadableStates lists the versions that all of them
-	// can read; older nodes leave it nil.
+	// can read.
 	State            string   `json:"state,omitempty"`
 	Version          uint32   `json:"version,omitempty"`
 	ReadableVersions []uint32 `json:"reads,omitzero"`

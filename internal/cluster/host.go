@@ -154,12 +154,11 @@ func (h *Host) Open(ctx context.Context) error {
 	var err error
 	h.roster.meta, err = meta.Open(meta.Options{
 		FS: h.o.FS, Dir: h.o.Dir("meta"), Clock: h.o.Clock, Logger: h.o.Logger.With("group", "meta"),
-		Replica: id.Replica, Feature: h.o.Self.Feature, Voters: h.roster.initialVoters(metaGroup, voters),
+		Replica: id.Replica, Voters: h.roster.initialVoters(metaGroup, voters),
 		MaxTopics: h.o.Limits.Topics, AccessEnforced: id.AccessEnforced,
 		Send: h.peerRPC.sender(metaGroup), Forward: h.peerRPC.proposeAt, FetchState: h.peerRPC.fetchMetaState,
 		Poisoned: h.o.Listener.poisoned, Changed: h.life.wake,
-		RecordReplica:      func() error { return h.roster.recordGroup(metaGroup) },
-		FoundersRegistered: func() bool { return len(h.roster.AbsentFounders()) == 0 },
+		RecordReplica: func() error { return h.roster.recordGroup(metaGroup) },
 	})
 	if err != nil {
 		return err

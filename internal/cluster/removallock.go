@@ -24,9 +24,9 @@ type removalLockRequest struct {
 	Replica uint64 `json:"replica"`
 	// Wanted lists the shard's desired replicas, which its leader may not know yet.
 	Wanted []uint64 `json:"wanted,omitempty"`
-	// Attempt identifies the removal that owns the lock. Earlier versions omit it.
+	// Attempt identifies the removal that owns the lock.
 	Attempt uint64 `json:"attempt,omitempty"`
-	// HandOver lets the group drop Replica instead of freezing. Earlier versions ignore it.
+	// HandOver lets the group drop Replica instead of freezing.
 	HandOver bool `json:"hand_over,omitempty"`
 }
 

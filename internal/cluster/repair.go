@@ -92,8 +92,7 @@ func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]sha
 	return all, nil
 }
 
-// Offers returns a manifest of all sealed segments from every replica that responds. Nodes of earlier releases do not
-// support this RPC.
+// Offers returns a manifest of all sealed segments from every replica that responds.
 func (r *repairer) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
 	all, last := map[uint64]shard.Manifest{}, error(nil)
 	for _, id := range r.roster.OtherReplicas(number) {

@@ -9,8 +9,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -168,24 +166,5 @@ func TestApplyRefusesWhatCannotBeEnforced(t *testing.T) {
 				x.Errorf("%s: got %v, want an error about %s", text, err, want)
 			}
 		}
-	})
-}
-
-// A node of an earlier release would ignore the constraint.
-func TestApplyWaitsForUpgrade(t *testing.T) {
-	testkit.Slow(t, "starts a cluster")
-	testcluster.Run(t, func(t *testing.T) {
-		c := testcluster.New(t, "n1", "n2", "n3")
-		c.Node("n3").Options = []node.Option{node.WithFeatureLevel(meta.FeatureViews)}
-		c.Start()
-		x := fixture{t, c.Client()}
-		x.apply(memberTopic)
-		if err := x.tryApply(uniqueEmail); client.CodeOf(err) != client.CodeUnsupported {
-			t.Fatalf("got %v during the upgrade", err)
-		}
-		c.Stop("n3")
-		c.Node("n3").Options = nil
-		c.Start("n3")
-		c.Await("the constraint is accepted", func() bool { return x.tryApply(uniqueEmail) == nil })
 	})
 }

@@ -31,11 +31,8 @@ func (w *write) hasAllStates() bool {
 }
 
 // errIncomplete returns the error for a decision of a FoldsOnce handler that cannot be stored with a snapshot for each
-// event, because some nodes do not support that yet or the commit would be too large.
+// event, because the commit would be too large.
 func (cb *commitBuilder) errIncomplete() error {
-	if cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
-		return errs.New(errs.Unavailable, "this handler requires a snapshot after every event, which is not supported for a command with several events until all nodes are upgraded; retry after the upgrade")
-	}
 	return errs.New(errs.TooLarge, "the command's events and the snapshot after each event do not fit in one commit (commit_bytes is %d, state_bytes is %d)",
 		cb.cfg.Limits.CommitBytes, cb.cfg.Limits.StateBytes).With("limit", "commit_bytes")
 }

@@ -34,17 +34,14 @@ func (s *harness) acceptWithStates(events, size int) *Result {
 func TestFoldsOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		events, size int
-		older        bool
 		code         errs.Code
 	}{
 		"one": {events: 1, size: 100}, "several": {events: 3, size: 100},
 		"too much together": {events: 3, size: 2000, code: errs.TooLarge},
 		"too large alone":   {events: 1, size: 3500, code: errs.TooLarge},
-		"an older cluster":  {events: 2, size: 100, older: true, code: errs.Unavailable},
 	} {
 		s := newHarness(t, kindWithSnapshotPerEvent())
 		s.core.cfg.Limits.CommitBytes, s.core.cfg.Limits.StateBytes = 5000, 3000
-		s.core.cfg.EveryState = func() bool { return !c.older }
 		s.att.bindings[0].foldsOnce = true
 		call := s.send("a")
 		s.acceptWithStates(c.events, c.size)

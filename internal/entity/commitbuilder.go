@@ -148,7 +148,7 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 // addEarlierStates adds a snapshot for each of a commit's events before the last, for a kind whose snapshot interval is
 // 1. It adds none if any is missing or they do not fit; those states are then computed on demand.
 func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
-	if b.conf.SnapshotInterval != 1 || len(w.append[0].Events) == 1 || cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
+	if b.conf.SnapshotInterval != 1 || len(w.append[0].Events) == 1 {
 		return
 	}
 	states := d.EarlierStates

@@ -20,9 +20,6 @@ type Config struct {
 	// ServedRemotely reports whether another node has a handler for a kind, so that commands need not wait for one
 	// here. It is nil on a single node.
 	ServedRemotely func(kind string) bool
-	// EveryState reports whether a commit may store a snapshot with each of its events, which all nodes must support.
-	// nil means false.
-	EveryState func() bool
 	// TopicCreated returns when a kind's topic was created. It may be nil.
 	TopicCreated func(kind string) time.Time
 	// Cache stores the event versions of each topic. If it is nil, topics are scanned only while a check waits.

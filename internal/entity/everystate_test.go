@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// A commit stores the state after each event if the kind requests it and the cluster supports it. If any state is
+// A commit stores the state after each event if the kind requests it. If any state is
 // missing, has the wrong type or does not fit, only the last is stored.
 func TestEveryState(t *testing.T) {
 	state := func(data string) event.State {
@@ -32,7 +32,6 @@ func TestEveryState(t *testing.T) {
 	for name, c := range map[string]struct {
 		d       Decision
 		every   int
-		older   bool
 		carried string
 	}{
 		"each":                  {d: of(3, state("1"), state("2")), carried: "1 2 last"},
@@ -43,7 +42,6 @@ func TestEveryState(t *testing.T) {
 		"of a deletion":         {d: ends, carried: "1 last gesta.deleted"},
 		"of a deletion alone":   {d: endsAtOnce, carried: "gesta.deleted"},
 		"every second, at most": {d: of(3, state("1"), state("2")), every: 2, carried: "last"},
-		"an older cluster":      {d: of(3, state("1"), state("2")), older: true, carried: "last"},
 	} {
 		kind := kindWithSnapshotPerEvent()
 		if c.every > 0 {
@@ -51,7 +49,6 @@ func TestEveryState(t *testing.T) {
 		}
 		s := newHarness(t, kind)
 		s.core.cfg.Limits.CommitBytes = 5000
-		s.core.cfg.EveryState = func() bool { return !c.older }
 		s.core.Execute(&Call{Request: Request{Kind: "k", Key: "a", Command: "C"}, Received: s.now})
 		s.settle()
 		if s.tasks[0].EveryState != (c.every == 0) {

@@ -152,7 +152,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	lim := limits.Default()
 	w := &simulation{t: t, rand: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1_700_000_000, 0), streams: map[string]*stream{}, heads: map[string]uint64{},
 		commands: map[string]*event.Outcome{}, calls: map[*Call]*request{}, counts: map[string]int{}}
-	w.core = New(Config{Limits: lim, Logger: slog.New(slog.DiscardHandler), IDPrefix: "s", EveryState: func() bool { return seed%2 == 0 }, Listener: &Listener{
+	w.core = New(Config{Limits: lim, Logger: slog.New(slog.DiscardHandler), IDPrefix: "s", Listener: &Listener{
 		Reset: func(string) { w.counts["resets"]++ }, Faulted: func(_, what string) { w.counts[what]++ }, Breaker: func(string, bool) { w.counts["breakers"]++ },
 		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Evicted: func(_, reason string) { w.counts[reason]++ },
 	}})

@@ -23,9 +23,6 @@ func (x *Value) References(variable string) []Reference {
 	return found[variable]
 }
 
-// Uses reports whether an expression refers to a variable. The expression is parsed, but its types are not checked.
-func (l *Language) Uses(text, variable string) bool { return len(l.references(text, variable)) > 0 }
-
 // ReferencesIn is like Value.References for an expression that is not compiled. One with a syntax error has none.
 func ReferencesIn(text, variable string) []Reference { return anyValues().references(text, variable) }
 

@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/admin/audit"
@@ -66,14 +65,11 @@ type appender struct {
 	constraintsOf func(kind string) entity.Constraints
 	// canRecreate reports whether deleted entities of a kind may be recreated.
 	canRecreate func(kind string) bool
-	// enableImport holds Options.EnableHistoryImport. It becomes nil permanently once the cluster accepts imported
-	// history.
-	enableImport atomic.Pointer[func(ctx context.Context) error]
-	finish       func(*event.Call) // onCallDone, cached because a method value allocates
+	finish      func(*event.Call) // onCallDone, cached because a method value allocates
 }
 
 // Submit queues one caller's calls in order and returns when each is queued or done. It blocks, at most until ctx ends,
-// only if a topic must be created, looked up or deleted, or if a call is the first to import history into the cluster.
+// only if a topic must be created, looked up or deleted.
 func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
 	now := a.clock.Now()
 	b := a.log.Batch(len(calls))
@@ -87,12 +83,6 @@ func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
 			a.converter.Encode(c.Commit)
 		}
 		var shard uint32
-		if allow := a.enableImport.Load(); err == nil && allow != nil && c.Commit.ImportsHistory() {
-			a.topics.flush(&b)
-			a.topics.orderMu.RUnlock()
-			err = a.enableHistoryImport(ctx, c, *allow)
-			a.topics.orderMu.RLock()
-		}
 		if err == nil && slices.ContainsFunc(c.Commit.Guards, func(g event.Append) bool { return !a.topics.HasTopic(g.Topic) }) {
 			a.topics.flush(&b)
 			a.topics.orderMu.RUnlock()
@@ -251,18 +241,6 @@ func (a *appender) createTopics(ctx context.Context, c *Call) error {
 			c.Created = append(c.Created, name)
 		}
 	}
-	return nil
-}
-
-// enableHistoryImport enables commits that import history in the cluster. After one success, the check is skipped
-// permanently.
-func (a *appender) enableHistoryImport(ctx context.Context, c *Call, allow func(context.Context) error) error {
-	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
-	defer cancel()
-	if err := allow(ctx); err != nil {
-		return err
-	}
-	a.enableImport.Store(nil)
 	return nil
 }
 

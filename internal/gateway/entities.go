@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -46,8 +45,7 @@ type EntityOptions struct {
 	// Shards is entity.Config.Shards. It is required with LivePeers.
 	Shards entity.Shards
 
-	// The next six functions configure the dispatcher. See the fields of entity.Config with the same names.
-	EveryState      func() bool
+	// The next five functions configure the dispatcher. See the fields of entity.Config with the same names.
 	Constraints     func(kind string) entity.Constraints
 	Compaction      func(kind string) entity.Compaction
 	Migrations      func() entity.Migrations
@@ -67,10 +65,6 @@ type EntityOptions struct {
 	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not
 	// supported.
 	EnableActions func(ctx context.Context, kinds []string) error
-
-	// EnableTransactions prepares the cluster to store transactions, or returns the reason why it cannot. If it is nil,
-	// they are always accepted.
-	EnableTransactions func(ctx context.Context) error
 
 	// ShardEnd returns the end of a shard's log, after a read barrier unless stale is set. Batches of states require it.
 	ShardEnd func(ctx context.Context, shard uint32, stale bool) (statebatch.Mark, error)
@@ -103,8 +97,6 @@ type entityService struct {
 	starter BuildStarter // nil if this node cannot start builds
 
 	enableActions func(ctx context.Context, kinds []string) error // may be nil
-	// enableTransactions holds EntityOptions.EnableTransactions until that has succeeded.
-	enableTransactions atomic.Pointer[func(ctx context.Context) error]
 }
 
 // DrainEntities asks handlers to detach once they have no command in flight. CloseEntities ends any that remain.

@@ -29,8 +29,7 @@ import (
 // stateMode has the fields of a StateQuery that a gesta.v1.StateRequest lacks.
 type stateMode struct{ background, exact bool }
 
-// stateMethods has the peer methods that fetch an entity's state. Only views set background, so all members then have
-// that method. Earlier releases lack those for exact reads.
+// stateMethods has the peer methods that fetch an entity's state.
 var stateMethods = map[stateMode]peer.Method[*gestav1.StateRequest, *gestav1.StateResponse]{
 	{}:                              peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.state"),
 	{background: true}:              peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.background_state"),
@@ -89,7 +88,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	er.shardEnd = o.ShardEnd
 	c := entity.Config{
 		Constraints: o.Constraints,
-		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
+		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", Compaction: o.Compaction, Migrations: o.Migrations,
 		PendingCommands: o.PendingCommands, PendingFields: o.PendingFields, SampleEvents: log.sampleEvents, Refold: o.Refold,
 		Descriptors: o.Descriptors, Resources: o.Resources, TopicCreated: log.topicCreated, Cache: o.Cache,
 		FoldChecker: o.FoldChecker,
@@ -350,9 +349,6 @@ func (er *entityRouter) remoteState(
 		return entity.Outcome{}, err
 	}
 	r, err := stateMethods[stateMode{query.Background, query.Exact}].Send(ctx, peer.To(er.nodes, node), q)
-	if query.Exact && errs.CodeOf(err) == errs.Unsupported { // fold checks the version
-		r, err = stateMethods[stateMode{background: query.Background}].Send(ctx, peer.To(er.nodes, node), q)
-	}
 	if err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
 			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", query.Kind, query.Key)

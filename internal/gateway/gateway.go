@@ -31,9 +31,6 @@ type Options struct {
 	Retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
 	// Converter converts Protobuf events to and from JSON. If nil, events are not converted.
 	Converter PayloadConverter
-	// EnableHistoryImport enables commits that import history (see event.Commit.ImportsHistory), or returns the reason
-	// why the cluster cannot accept them yet. If nil, they are always accepted.
-	EnableHistoryImport func(ctx context.Context) error
 	// ClusterReady reports whether this node has caught up with the cluster and can serve calls. The strings are the
 	// reasons if it cannot, and warnings otherwise. If nil, the node counts as caught up.
 	ClusterReady func() (bool, []string)
@@ -102,9 +99,6 @@ func New(o Options) *Gateway {
 		listener: *o.Listener, converter: o.Converter, tracer: o.Tracer, isReserved: o.IsReserved,
 		canRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone, audit: o.Audit,
 	}
-	if o.EnableHistoryImport != nil {
-		g.appender.enableImport.Store(&o.EnableHistoryImport)
-	}
 	g.readService = readService{
 		log: o.Log, admission: &g.admission, auth: o.Authorizer, limits: o.Limits, listener: *o.Listener,
 		formConverter: o.Converter, language: sync.OnceValue(filter.New),
@@ -123,9 +117,6 @@ func New(o Options) *Gateway {
 	if o.Entities != nil {
 		g.checkPast = o.Entities.CheckPast
 		g.enableActions = o.Entities.EnableActions
-		if enable := o.Entities.EnableTransactions; enable != nil {
-			g.enableTransactions.Store(&enable)
-		}
 	}
 	g.registerAdminServers(&o)
 	return g

@@ -26,7 +26,7 @@ type Transaction struct {
 }
 
 // StartTransaction submits a transaction, and calls done once its result is set. done must not block. It blocks, at
-// most until ctx ends, only for the cluster's first transaction and to look up a topic that this node does not know.
+// most until ctx ends, only to look up a topic that this node does not know.
 func (es *entityService) StartTransaction(ctx context.Context, caller Caller, t *Transaction, done func()) {
 	now, shift := es.clock.Now(), es.router.testClockOffset()
 	if t.Deadline.IsZero() {
@@ -77,32 +77,20 @@ func (es *entityService) Transact(ctx context.Context, caller Caller, t *Transac
 	}
 }
 
-// prepareTransaction authorizes and validates a transaction, makes sure that the cluster supports it, and returns its
-// shard.
+// prepareTransaction authorizes and validates a transaction, and returns its shard.
 func (es *entityService) prepareTransaction(ctx context.Context, caller Caller, t *Transaction) (shard uint32, err error) {
 	if err := es.checkTransaction(caller, t); err != nil {
 		return 0, err
 	}
-	enable := es.enableTransactions.Load()
 	unknown := slices.IndexFunc(t.Commands, func(c *entity.Call) bool { return !es.appender.topics.HasTopic([]byte(c.Kind)) })
-	if enable != nil || unknown >= 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, t.Deadline)
-		defer cancel()
-	}
 	if unknown >= 0 { // one refresh covers all topics
+		ctx, cancel := context.WithDeadline(ctx, t.Deadline)
+		defer cancel()
 		if _, _, err := es.log.Topic(ctx, []byte(t.Commands[unknown].Kind)); err != nil {
 			return 0, err
 		}
 	}
-	if shard, err = es.locateTransaction(t); err != nil || enable == nil {
-		return shard, err
-	}
-	if err := (*enable)(ctx); err != nil {
-		return 0, err
-	}
-	es.enableTransactions.Store(nil)
-	return shard, nil
+	return es.locateTransaction(t)
 }
 
 // checkTransaction authorizes and validates a transaction's ID and commands.

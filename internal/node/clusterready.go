@@ -8,6 +8,9 @@ func (n *Node) clusterReady() (bool, []string) {
 	host := n.engine.host
 	ok, reasons := host.Ready()
 	if ok {
+		if rebuilding := n.viewUpgradeReasons(); rebuilding != nil {
+			return false, slices.Concat(rebuilding, host.StaleRulesWarning())
+		}
 		reasons = slices.Concat(reasons, host.StaleRulesWarning(), host.Meta().PauseWarnings())
 		if n.starting.gateway.Load() != nil { // n.backups and n.views may not be set earlier
 			reasons = slices.Concat(reasons, n.backups.Warnings(), n.viewBuildNotes())

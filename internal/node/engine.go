@@ -262,14 +262,6 @@ func (t topicStore) EnsureTopic(ctx context.Context, name string, l gateway.Layo
 	return t.Meta.EnsureTopic(ctx, name, meta.Layout(l))
 }
 
-// requireImportFeature returns a function that requires the feature level needed to import streams with their original
-// revisions and states, raising the cluster's level if possible.
-func requireImportFeature(group *meta.Meta) func(context.Context) error {
-	return func(ctx context.Context) error {
-		return group.RequireFeatureLevel(ctx, meta.FeatureResources, "appending with first_revision or per-event states")
-	}
-}
-
 // cursorStore adapts the meta group to the gateway's interface for named cursors.
 type cursorStore struct {
 	*meta.Meta

@@ -144,13 +144,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.components = &Components{
 		Starting: n.starting, Limits: &c.Limits, Memory: gateway.NewMemory(c.inFlightLimit(), &c.Limits),
 		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), AllowPlaintext: c.prefersTLS(), Logger: n.log, Caller: c.compatIdentity(),
-		CheckHost: n.newHostCheck(o),
-		RequireFeatureLevel: func(ctx context.Context, level uint32, feature string) error {
-			return n.engine.host.Meta().RequireFeatureLevel(ctx, level, feature)
-		},
-		KeepsRollback: func(ctx context.Context, level uint32) (bool, error) {
-			return n.engine.host.Meta().KeepsRollback(ctx, level)
-		},
+		CheckHost:     n.newHostCheck(o),
 		AwaitStreamed: func(ctx context.Context, source string) error { return n.sourceServer.AwaitStreamed(ctx, source) },
 	}
 	n.serve(stageAlways)
@@ -278,8 +272,7 @@ func (n *Node) openGateway(o *options) {
 	n.cache = &localcache.Cache{FS: o.fs, Dir: n.dataDir.Path(localcache.DirName), Logger: n.log}
 	n.folds = n.newFoldChecker(o)
 	n.gateway = gateway.New(gateway.Options{
-		EnableHistoryImport: requireImportFeature(group),
-		Converter:           n.engine.schemas,
+		Converter: n.engine.schemas,
 		Retention: func(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
 			return n.retention.Describe(ctx, t, all)
 		},
@@ -293,7 +286,6 @@ func (n *Node) openGateway(o *options) {
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
 			Placement: n.engine.host, Nodes: n.engine.entityPeers(), OtherMembers: n.engine.otherReplicas, LivePeers: n.livePeers,
 			Shards:     entityShards{n.engine, i.Replica, i.Node},
-			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
 			Cache:      n.cache,
 			Others:     n.engine.callOthers,
@@ -315,9 +307,6 @@ func (n *Node) openGateway(o *options) {
 				ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
 				defer cancel()
 				return group.EnableActions(ctx, kinds)
-			},
-			EnableTransactions: func(ctx context.Context) error {
-				return group.RequireFeatureLevel(ctx, meta.FeatureViews, "a transaction")
 			},
 			ClockShift: n.timerControl.CommandShift(), Descriptors: n.engine.schemas, ShardEnd: n.engine.shardEnd,
 			FoldChecker: n.folds,

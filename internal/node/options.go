@@ -175,10 +175,6 @@ type Components struct {
 	Caller         *authz.Identity // identity of compatibility clients without credentials; may be nil
 	// CheckHost returns an error for an HTTP request that may be a DNS rebinding attack.
 	CheckHost func(*http.Request) error
-	// RequireFeatureLevel raises the cluster's feature level for the named feature. Call it only after Server.Open.
-	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
-	// KeepsRollback is meta.Meta.KeepsRollback. Call it only after Server.Open.
-	KeepsRollback func(ctx context.Context, level uint32) (bool, error)
 	// AwaitStreamed is source.Server.AwaitStreamed. Call it only after Server.Open.
 	AwaitStreamed func(ctx context.Context, source string) error
 }

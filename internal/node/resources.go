@@ -43,7 +43,7 @@ func (n *Node) serveResources(o *options) {
 			}
 			return n.states.After(ctx, kind, key, revision, l.Snapshot, version)
 		},
-		Features: n.engine.host.Meta(), Attached: n.gateway, Refold: n.config.Refold,
+		Attached: n.gateway, Refold: n.config.Refold,
 		TryOwners: func(ctx context.Context, t resource.OwnedTopic, by event.SchemaView) ([]string, error) {
 			return n.owners.Try(ctx, t, by)
 		},

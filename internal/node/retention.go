@@ -5,7 +5,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/action/actionadmin"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/holders"
@@ -19,14 +18,11 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Host: host, Router: n.engine.router, Subscriptions: n.subscriptions, Consumers: n.consumers, Backups: n.backups, SinkResidue: o.sinkResidue, Logger: n.log,
 	})
 	opts := retention.Options{
-		Policies: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.FeatureLevel() >= meta.FeatureRemovals },
+		Policies: n.policies.ForShard, Refresh: group.Refresh,
 		Readers: find.PendingReaders, CarryCursor: holders.RewriteCheckpoint, IsOrphanedCursor: n.policies.IsOrphaned,
 		LoadHeartbeat: holders.LoadHeartbeat,
 		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: actions.CountPending,
 		Resources: group.Resource, OtherShard: n.engine.router.Shard, EraseEvery: n.config.EraseEvery,
-		AllowExpiry: func(ctx context.Context) error {
-			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
-		},
 		Clock: o.clock, Logger: n.log.With("part", "retention"),
 	}
 	o.retention(&opts)
@@ -67,9 +63,6 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		HasForked:        find.HasForked,
 		StoreCheckpoints: find.StoreCheckpoints,
 		Reimports:        n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
-		RequireFeatureLevel: func(ctx context.Context) error {
-			return group.RequireFeatureLevel(ctx, meta.FeatureRemovals, "deleting events")
-		},
 	})
 	gestav1.RegisterErasuresServer(n.gateway.Admin(), n.erasures)
 	n.erasures.ServePeers(&n.engine.mux)

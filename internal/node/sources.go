@@ -6,7 +6,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup/repository"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
@@ -41,8 +40,7 @@ func (n *Node) newSources(o *options) *source.Sources {
 			s, _ := group.Shard(number)
 			return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})
 		},
-		InitialValues: func() bool { return group.FeatureLevel() >= meta.FeatureViews },
-		Cluster:       func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
+		Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
 		Validate: schemas.Validate, Encode: schemas.EncodeData, JSON: schemas.Data, SchemaView: func() event.SchemaView { return schemas.View() },
 	})
 }

@@ -93,14 +93,14 @@ func (n *Node) startSubscriptions(o *options) {
 	}
 }
 
-// nodeState returns the state of the node with the given ID. Every node counts as up until this one knows the members.
+// nodeState returns the state of the node with the given ID.
 func (n *Node) nodeState(id string) runner.NodeState {
 	nodes := n.engine.host.Nodes()
 	i := slices.IndexFunc(nodes, func(other cluster.Node) bool { return other.Member.Node == id })
 	switch {
-	case i < 0 && n.engine.host.FeatureLevel() > 0:
+	case i < 0:
 		return runner.NodeAbsent
-	case i >= 0 && nodes[i].Unresponsive:
+	case nodes[i].Unresponsive:
 		return runner.NodeDown
 	}
 	return runner.NodeUp

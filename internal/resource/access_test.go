@@ -62,19 +62,13 @@ func TestSecretInRuleIsRejectedAndNotEchoed(t *testing.T) {
 	}
 }
 
-func TestWorkerTopicsAndFeatureLevel(t *testing.T) {
+func TestWorkerTopics(t *testing.T) {
 	const postgres = "postgres: {url: 'postgres://db/shop', "
 	for text, want := range map[string]string{
-		"kind: subscription, topics: [a, b-*]":                                               "map[subscription/x:[a b-*]] false",
-		"kind: source, topic: out, events: {topic: in}":                                      "map[source/x:[out]] false",
-		"kind: source, topic: 'db.{table}', " + postgres + "tables: [a, 'b*']}":              "map[source/x:[db.a db.b*]] false",
-		"kind: source, topic: 'o.{aggregatetype}', " + postgres + "outbox: outbox}":          "map[source/x:[o.*]] false",
-		"kind: access, subjects: [anyone], actions: [operate]":                               "map[] false",
-		"kind: access, subjects: [anyone], actions: [operate, read], topics: [a]":            "map[] false",
-		"kind: access, subjects: [anyone], actions: [operate], topics: [a]":                  "map[] true",
-		"kind: access, subjects: [anyone], actions: [read], topics: [a], cursors: [a]":       "map[] true",
-		"kind: issuer, issuer: 'https://a.test', audiences: [a]":                             "map[] false",
-		"kind: issuer, issuer: 'https://a.test', audiences: [a], audience: claims.client_id": "map[] true",
+		"kind: subscription, topics: [a, b-*]":                                      "map[subscription/x:[a b-*]]",
+		"kind: source, topic: out, events: {topic: in}":                             "map[source/x:[out]]",
+		"kind: source, topic: 'db.{table}', " + postgres + "tables: [a, 'b*']}":     "map[source/x:[db.a db.b*]]",
+		"kind: source, topic: 'o.{aggregatetype}', " + postgres + "outbox: outbox}": "map[source/x:[o.*]]",
 	} {
 		all, err := Read(File{Text: []byte("{name: x, " + text + "}")})
 		if err != nil {
@@ -83,8 +77,7 @@ func TestWorkerTopicsAndFeatureLevel(t *testing.T) {
 		}
 		d := all[0]
 		topics := WorkerTopics([]Resource{{Kind: d.Kind, Name: d.Name, Versions: []Version{{Spec: d.Spec}}}})
-		item := Item{Kind: d.Kind, Name: d.Name, Spec: d.Spec}
-		if got := fmt.Sprint(topics, item.Requirement() == extendedAccess); got != want {
+		if got := fmt.Sprint(topics); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}

@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"maps"
 	"slices"
 )
 
@@ -39,25 +38,4 @@ func (t *Table) checkCommitted(at string, report reportFunc) {
 			report(at+"statements."+kind, "must have one entry in committed for each of the args")
 		}
 	}
-}
-
-// HasConditionsOrConversions reports whether the mapping has a conditional statement, or a field that
-// `gesta as committed` sets.
-func (t *Table) HasConditionsOrConversions() bool {
-	found := t.CommittedProjection || len(t.CommittedColumns) > 0
-	for _, list := range t.Statements {
-		found = found || slices.ContainsFunc(list, func(s Statement) bool { return s.When != "" || s.Committed != nil })
-	}
-	return found
-}
-
-// hasSelect reports whether a column or an argument has a JSONPath.
-func (t *Table) hasSelect() bool {
-	values := slices.Collect(maps.Values(t.CommittedColumns))
-	for _, list := range t.Statements {
-		for _, s := range list {
-			values = append(values, s.Committed...)
-		}
-	}
-	return slices.ContainsFunc(values, func(v CommittedValue) bool { return v.Select != "" })
 }

@@ -1,6 +1,9 @@
 package resource
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Language identifies the variables and functions that are available to an expression.
 type Language int
@@ -42,7 +45,7 @@ func (s *Subscription) environment(field string) Environment {
 	return Environment{
 		Language:    LanguageValue,
 		State:       s.WithState,
-		Item:        s.splitsRows() && setting != "split",
+		Item:        cmp.Or(s.To.TableMapping(), &Table{}).Split != "" && setting != "split",
 		IsCondition: setting == "delete",
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -19,11 +18,6 @@ type Kind struct {
 	// maxBytes replaces MaxBytes, and checkName replaces the rules for topic names.
 	maxBytes  int
 	checkName func(name string) error
-
-	// requires is what every resource of the kind requires of the cluster. features lists what only some require, in
-	// any order.
-	requires feature.Requirement
-	features []optionalFeature
 
 	// These implement the methods of Declaration. Each is nil if it does not apply to the kind.
 	reads       func(d *Declaration, topic string) bool
@@ -47,12 +41,6 @@ type Kind struct {
 	ControlsAccess bool
 	// DeletionNotes describes the consequences of deleting a resource, in complete sentences.
 	DeletionNotes []string
-}
-
-// optionalFeature is a requirement of those resources that use something which an older member would misread.
-type optionalFeature struct {
-	requires feature.Requirement
-	isUsed   func(d *Declaration) bool
 }
 
 // when adapts a predicate on the Go type of a kind.
@@ -82,7 +70,7 @@ const (
 )
 
 // unknownKind describes the kinds of newer releases.
-var unknownKind = &Kind{requires: AnyResource}
+var unknownKind = &Kind{}
 
 // KindOf returns the description of a kind, which the caller must not modify. That of an unknown kind is empty.
 func KindOf(name string) *Kind {
@@ -120,26 +108,6 @@ func CheckName(kind, name string) error {
 
 // maxBytesOf returns the size limit for a resource of a kind.
 func maxBytesOf(kind string) int { return cmp.Or(KindOf(kind).maxBytes, MaxBytes) }
-
-// Requirement returns the highest requirement of the item's kind and of the features that it uses. It omits those that
-// only compiling its expressions or schemas reveals.
-func (item *Item) Requirement() feature.Requirement {
-	if item.Kind == KindTypes {
-		return StartedBuilds
-	}
-	k := KindOf(item.Kind)
-	highest := k.requires
-	d, err := FromSpec(item.Kind, item.Name, item.Spec)
-	if err != nil { // validation rejects the item
-		return highest
-	}
-	for _, f := range k.features {
-		if f.isUsed(d) {
-			highest = feature.Max(highest, f.requires)
-		}
-	}
-	return highest
-}
 
 // ReadsTopics reports whether resources of the kind can be among the readers of a topic.
 func (k *Kind) ReadsTopics() bool { return k.reads != nil }

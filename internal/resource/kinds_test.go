@@ -6,65 +6,9 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/gesta-db/gesta/internal/base/feature"
 )
-
-// recordedItem is a line of testdata/levels.txt.
-type recordedItem struct {
-	Item
-	level uint32
-}
-
-func recordedItems(t *testing.T) (all []recordedItem) {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", "levels.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
-		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		fields := strings.SplitN(line, " ", 4)
-		level, err := strconv.ParseUint(fields[0], 10, 32)
-		if err != nil || len(fields) != 4 {
-			t.Fatalf("got the line %q, want LEVEL KIND NAME SPEC", line)
-		}
-		all = append(all, recordedItem{Item{Kind: fields[1], Name: fields[2], Spec: []byte(fields[3])}, uint32(level)})
-	}
-	return all
-}
-
-func TestRecordedResourcesKeepTheirLevels(t *testing.T) {
-	for _, r := range recordedItems(t) {
-		if got := r.Requirement(); got.Level != r.level {
-			t.Errorf("%s %s requires %+v, want level %d", r.Kind, r.Spec, got, r.level)
-		}
-	}
-}
-
-// A feature that only occurs together with one of a higher level could change its own level unnoticed.
-func TestEveryRequirementDecidesARecordedLevel(t *testing.T) {
-	recorded := recordedItems(t)
-	for _, k := range kinds {
-		for _, f := range append([]optionalFeature{{k.requires, always[*Declaration]}}, k.features...) {
-			decides := func(r recordedItem) bool {
-				if r.Kind != k.name || r.Requirement() != f.requires {
-					return false
-				}
-				d, err := FromSpec(r.Kind, r.Name, r.Spec)
-				return err == nil && f.isUsed(d)
-			}
-			if !slices.ContainsFunc(recorded, decides) {
-				t.Errorf("testdata/levels.txt needs a resource of kind %s that requires only %+v", k.name, f.requires)
-			}
-		}
-	}
-}
 
 // declaredKinds returns the values of the package's constants whose names begin with Kind.
 func declaredKinds(t *testing.T) (names []string) {
@@ -102,8 +46,8 @@ func TestEveryKindIsDescribed(t *testing.T) {
 		t.Errorf("kinds describes %q, want %q", got, want)
 	}
 	for _, k := range kinds {
-		if k.requires.Level < feature.Resources || len(k.DeletionNotes) == 0 {
-			t.Errorf("kind %s needs a feature level and deletion notes", k.name)
+		if len(k.DeletionNotes) == 0 {
+			t.Errorf("kind %s needs deletion notes", k.name)
 		}
 		if got, want := k.environment != nil, hasExpressions(k.body); got != want {
 			t.Errorf("kind %s has an environment for expressions: %t, want %t", k.name, got, want)

@@ -1,11 +1,6 @@
 package resource
 
-import "github.com/gesta-db/gesta/internal/base/feature"
-
 // KindTypes is the kind of the internal resource that records the state and event types of a topic's started builds. It
 // has the topic's name and one version, and is deleted with the topic. It is not among Kinds, so the Resources service
 // can neither read nor change it.
 const KindTypes = "types"
-
-// StartedBuilds is the requirement of Builds.StartBuild.
-var StartedBuilds = feature.Requires(feature.DeclaredTypes, "starting a build with start")

@@ -164,7 +164,7 @@ func (s *RetentionState) next(was, policy *RetentionPolicy, at time.Time, immedi
 }
 
 // retentionPolicyOf returns the retention policy in a topic's spec, or nil if there is none. It omits ExpireEntities,
-// so that members which do not know the field derive the same RetentionState, and it needs no feature level.
+// so that a replay derives the same RetentionState as the releases that did not know the field.
 func retentionPolicyOf(spec []byte) *RetentionPolicy {
 	var t struct {
 		Keep *RetentionPolicy `json:"keep"`

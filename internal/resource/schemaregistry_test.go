@@ -28,11 +28,9 @@ func TestSchemaRegistrySettings(t *testing.T) {
 		{sink, open + ", on_unknown_schema: stop}", "applies only to sources"},
 		{sink, open + "}, cloudevents: structured", "cannot be combined with structured"},
 	} {
-		all, err := Read(File{Name: "a.yaml", Text: []byte(strings.Replace(c.resource, "FIELDS", c.fields, 1))})
+		_, err := Read(File{Name: "a.yaml", Text: []byte(strings.Replace(c.resource, "FIELDS", c.fields, 1))})
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s: %v", c.fields, err)
-		} else if err == nil && (&Item{Kind: all[0].Kind, Spec: all[0].Spec}).Requirement() != extendedKafka {
-			t.Errorf("%s does not raise the feature level", c.fields)
 		}
 	}
 }

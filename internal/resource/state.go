@@ -54,8 +54,7 @@ type Version struct {
 	Service string `json:"service,omitempty"`
 	// Pending is empty unless the version can be withdrawn.
 	Pending Pending `json:"pending,omitempty"`
-	// Locks is set if a start has locked the topic for a constraint in the same change. Release 0.6 ignores it, so it
-	// must never affect whether a command is accepted.
+	// Locks is set if a start has locked the topic for a constraint in the same change.
 	Locks bool `json:"locks,omitempty"`
 	// Spec is the Declaration's Spec. Parse decodes it.
 	Spec json.RawMessage `json:"spec"`

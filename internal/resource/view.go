@@ -219,7 +219,7 @@ func (v *View) check(report reportFunc) {
 	if v.WithState && v.PerEvent {
 		report("per_event", stateOnly+"remove one of the two")
 	}
-	if v.WithState && v.limitsEventVersions() {
+	if v.WithState && len(v.EventVersions) > 0 {
 		report("event_versions", stateOnly+"use state_version")
 	}
 	if v.PerEvent && v.Split != "" {

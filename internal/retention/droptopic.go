@@ -81,9 +81,6 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 	if q.GetDryRun() {
 		return a, nil
 	}
-	if err := s.o.RequireFeatureLevel(ctx); err != nil {
-		return nil, err
-	}
 	s.storeCheckpoints(ctx, name)
 	if err := s.o.DropTopic(ctx, name); err != nil {
 		return nil, err

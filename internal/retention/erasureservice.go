@@ -38,9 +38,6 @@ type TopicInfo struct {
 type ErasureOptions struct {
 	// Topic looks up a topic.
 	Topic func(ctx context.Context, name string) (TopicInfo, error)
-	// RequireFeatureLevel waits until every cluster member supports removal records, or returns an error that names one
-	// that does not.
-	RequireFeatureLevel func(ctx context.Context) error
 	// CallPeers sends a request to all other nodes.
 	CallPeers peer.Broadcaster
 	// Replicas returns the nodes that hold a replica of each shard. Self is this node's name.
@@ -216,10 +213,7 @@ func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (Topic
 			return info, err
 		}
 	}
-	if requests[0].Dry {
-		return info, nil
-	}
-	return info, s.o.RequireFeatureLevel(ctx)
+	return info, nil
 }
 
 // execute validates and executes requests of one topic. Its error states if they may have been applied in part.

@@ -13,7 +13,7 @@ import (
 )
 
 // ExpediteTopic sets a deadline for every deletion of a topic that has none. With now, it also makes all pending erasures
-// due. It removes no further events, and requires feature level 9.
+// due. It removes no further events.
 //
 // The result's Last has the erasure of each shard that will complete last. Replicas apply removals in order, so its
 // receipt covers all the others. The erasure with each shard's newest tombstone follows, and does the same for readers.

@@ -13,23 +13,6 @@ import (
 // one whole segment at a time. Each event is examined once, when it is selected. The replicas rewrite a file when that
 // frees enough space.
 
-// allowExpiry returns an error if the cluster cannot delete the expired events of the given topics yet, and records
-// that as their reason in the plan.
-func (f *trimmer) allowExpiry(ctx context.Context, topics []string, c *trimPlan) error {
-	if len(topics) == 0 || f.AllowExpiry == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
-	defer cancel()
-	err := f.AllowExpiry(ctx)
-	if err != nil {
-		for _, topic := range topics {
-			c.reasons[topic] = ReasonUpgradeIncomplete
-		}
-	}
-	return err
-}
-
 // expire deletes the released events of the given topics, oldest first. It leaves the rest of a large backlog to the
 // next round, which checks the policies and readers again.
 func (f *trimmer) expire(ctx context.Context, p *logState, c *trimPlan, topics []string) error {

@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -228,21 +227,15 @@ func TestHoldsApplyByTopic(t *testing.T) {
 	}
 }
 
-// TestExpiryWaits checks that nothing expires while a node is too old for it, or if the policy has just been withdrawn.
+// TestExpiryWaits checks that nothing expires if the policy has just been withdrawn.
 func TestExpiryWaits(t *testing.T) {
 	x := newSharedFixture(t, 5, 100, 100)
-	x.w.AllowExpiry = func(context.Context) error { return errs.New(errs.Unsupported, "a node is too old") }
 	x.round(3 * day) // seals the segment
 	x.clock.Advance(3 * day)
 	x.w.tracker.observedAt = x.w.tracker.observedAt.Add(-3 * day)
-	trim := newTrimJob(x.w)
-	testkit.Eventually(t, "the expiry is refused", func() bool { return errs.CodeOf(trim(t.Context())) == errs.Unsupported })
-	if reason := x.w.parent.Status()[0].Topics["beats"]; reason != ReasonUpgradeIncomplete {
-		t.Errorf("the reason is %q", reason)
-	}
 	changed := make(chan struct{})
 	close(changed)
-	x.w.AllowExpiry, x.w.changed = nil, changed
+	x.w.changed = changed
 	if x.expire(); len(x.revisions("beats", "a")) != 5 {
 		t.Errorf("revisions %v are left", x.revisions("beats", "a"))
 	}

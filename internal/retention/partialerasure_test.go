@@ -56,9 +56,8 @@ func (x *fixture) service() *Erasures {
 	x.w.eraseJob.hiddenUpTo = 1 << 60
 	info := TopicInfo{ShardOf: func(string) uint32 { return 1 }}
 	return NewErasures(x.w.parent, ErasureOptions{
-		Topic:               func(context.Context, string) (TopicInfo, error) { return info, nil },
-		RequireFeatureLevel: func(context.Context) error { return nil },
-		Limits:              &x.o.Limits,
+		Topic:  func(context.Context, string) (TopicInfo, error) { return info, nil },
+		Limits: &x.o.Limits,
 	})
 }
 

@@ -17,7 +17,7 @@ import (
 func IsDelayedCopy(h receipt.Holder) bool { return h.Reason == notExpeditedReason }
 
 // RescheduleCopies makes the erasures due that have reached the derived copies of erased streams. It removes no further
-// events, so the keys may have been reused. It returns the topics that are still delayed, and requires feature level 9.
+// events, so the keys may have been reused. It returns the topics that are still delayed.
 // It accepts as many keys as Erase.
 func (s *Erasures) RescheduleCopies(ctx context.Context, topic string, keys []string) (delayed []receipt.Holder) {
 	deadline := time.Now().Add(propagationTimeout)

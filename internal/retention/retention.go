@@ -39,11 +39,6 @@ type Options struct {
 	// Refresh waits until this node has seen every resource applied before the call. It may be nil if the node is
 	// always up to date.
 	Refresh func(ctx context.Context) error
-	// Ready reports whether every cluster member supports removal records. No job runs until then.
-	Ready func() bool
-	// AllowExpiry returns an error unless every cluster member supports the deletion of one topic's expired events from
-	// a shared segment. It may be nil.
-	AllowExpiry func(ctx context.Context) error
 	// Readers returns the readers that may not have processed a shard's events up to an offset.
 	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]LaggingReader, error)
 	// CarryCursor re-appends the state of a cursor stream, so that its earlier events can be deleted. IsOrphanedCursor
@@ -165,17 +160,16 @@ func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, rep
 	}
 	reading := background.NewJob(ctx, "reading the retention policies")
 	for ctx.Err() == nil {
-		ready := false
-		reading.Retry(ctx, func() error {
+		isRead := reading.Retry(ctx, func() error {
 			w.Rules, w.changed = r.o.Policies(number)
-			ready = r.o.Ready()
 			return nil
 		})
+		if !isRead {
+			return
+		}
 		w.nextRoundIn = roundInterval
-		if ready {
-			for _, j := range all {
-				j.round(ctx, w)
-			}
+		for _, j := range all {
+			j.round(ctx, w)
 		}
 		next := time.NewTimer(w.nextRoundIn)
 		select {

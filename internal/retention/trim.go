@@ -85,14 +85,13 @@ func (f *trimmer) round(ctx context.Context) error {
 		return err
 	}
 	expiring := p.expiring(&c)
-	expiryErr := f.allowExpiry(ctx, expiring, &c)
 	switch f.report(p, c); {
 	case f.worthTrimming(p, c.segments):
 		return f.trim(ctx, p, c.segments)
-	case len(expiring) > 0 && expiryErr == nil:
+	case len(expiring) > 0:
 		return f.expire(ctx, p, &c, expiring)
 	}
-	return cmp.Or(f.roll(ctx, p, c.keepsAll), expiryErr)
+	return f.roll(ctx, p, c.keepsAll)
 }
 
 // updateClock checks the clock for jumps and writes a checkpoint to the log if one is due.

@@ -100,9 +100,7 @@ func TestECMAScriptPatterns(t *testing.T) {
 		checkStrings(t, "pattern", c[0], c[1], c[2])
 	}
 	s := parsed(t, `{"patternProperties": {"^(?!x-)": false}}`)
-	if checkVerdicts(t, "patternProperties", s, []string{`{"x-a": 1}`}, []string{`{"a": 1}`}); !s.Extended() {
-		t.Error("a lookahead does not count as an extension")
-	}
+	checkVerdicts(t, "patternProperties", s, []string{`{"x-a": 1}`}, []string{`{"a": 1}`})
 	if _, err := compilePattern(strings.Repeat("(?=a)", maxLookarounds+1)); err == nil {
 		t.Error("too many lookarounds are accepted")
 	}

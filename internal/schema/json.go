@@ -23,8 +23,6 @@ type JSON struct {
 	// documents holds the decoded documents by name.
 	documents map[string]any
 	ignored   []Ignored
-	// relinked is set if a reference could not be resolved by its URL alone.
-	relinked bool
 }
 
 // base is the base URL against which a schema's documents reference each other. It is never fetched.
@@ -71,7 +69,8 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 			return nil, []Violation{{Field: path, Rule: "is not a valid document name"}}
 		}
 	}
-	s.ignored, s.relinked = all.ignored, addresses.link(s.documents)
+	s.ignored = all.ignored
+	addresses.link(s.documents)
 	compiled, err := c.Compile(addresses.url(mainDocument).String())
 	if err != nil {
 		return nil, []Violation{all.explain(err)}
@@ -101,30 +100,6 @@ func newCompiler() *jsonschema.Compiler {
 
 // Ignored lists the keywords and formats of the schema that have no effect, in a deterministic order.
 func (s *JSON) Ignored() []Ignored { return s.ignored }
-
-// Extended reports whether the schema uses something that nodes below cluster feature level 6 cannot compile: an
-// ignored keyword or format, a pattern outside Go's syntax, or a reference that its URL alone does not resolve.
-func (s *JSON) Extended() bool {
-	extended := len(s.ignored) > 0 || s.relinked
-	check := func(text string) {
-		if !extended {
-			_, err := cost.RegexpSize(text)
-			extended = err != nil
-		}
-	}
-	for name, doc := range s.documents {
-		extended = extended || strings.HasPrefix(name, "../")
-		walkSchemas(doc, &url.URL{}, func(object map[string]any, _ *url.URL) {
-			text, _ := object["pattern"].(string)
-			check(text)
-			patterns, _ := object["patternProperties"].(map[string]any)
-			for text := range patterns {
-				check(text)
-			}
-		})
-	}
-	return extended
-}
 
 // Fields returns the top-level properties that the schema declares.
 func (s *JSON) Fields() []string {

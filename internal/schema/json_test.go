@@ -115,14 +115,14 @@ func TestIneffectiveKeywordsAreAnnotations(t *testing.T) {
 		`{"$schema": "http://json-schema.org/draft-07/schema#", "$ref": "#/definitions/a", "const": 1, "definitions": {"a": {}}}`: "const is ignored next to $ref",
 	} {
 		s := parsed(t, text)
-		if all := s.Ignored(); len(all) != 1 || !strings.HasPrefix(all[0].Path+" "+all[0].Reason, want) || !s.Extended() {
+		if all := s.Ignored(); len(all) != 1 || !strings.HasPrefix(all[0].Path+" "+all[0].Reason, want) {
 			t.Errorf("%s\n got %v\nwant %s", text, all, want)
 		}
 		if m := s.Check([]byte(`{"a": "x"}`)); m != nil {
 			t.Errorf("%s: %v", text, m)
 		}
 	}
-	if s := parsed(t, `{"x-owner": {"minim": 1}, "properties": {"requried": {"x-note": true, "pattern": "^a"}}}`); s.Extended() {
+	if s := parsed(t, `{"x-owner": {"minim": 1}, "properties": {"requried": {"x-note": true, "pattern": "^a"}}}`); len(s.Ignored()) > 0 {
 		t.Errorf("custom keywords are reported: %v", s.Ignored())
 	}
 }

@@ -149,8 +149,7 @@ func (b documentURLs) url(name string) *url.URL {
 }
 
 // link rewrites the references that denote a document by its $id or its file, so that they use the document's address.
-// It reports whether there were any.
-func (b documentURLs) link(documents map[string]any) (changed bool) {
+func (b documentURLs) link(documents map[string]any) {
 	known, byID := map[string]bool{}, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(documents)) {
 		address := b.url(name)
@@ -171,9 +170,8 @@ func (b documentURLs) link(documents map[string]any) (changed bool) {
 				to = address.ResolveReference(&url.URL{Path: ref.file}).String()
 			}
 			if known[to] && !known[ref.target] {
-				ref.object["$ref"], changed = to+"#"+ref.fragment, true
+				ref.object["$ref"] = to + "#" + ref.fragment
 			}
 		}
 	}
-	return changed
 }

@@ -53,9 +53,9 @@ type Environment struct {
 	// Definitions returns the latest definition of each table in the source's topics, and possibly others. It is nil
 	// when the source is only being checked.
 	Definitions func(ctx context.Context) ([]*tabledef.Table, error)
-	// DefinitionsSuffice reports whether a topic's readers can follow a rename or, with filled, a new column's default
+	// DefinitionsSuffice reports whether a topic's readers can follow a rename or a new column's default
 	// from the table's definition alone, so that no snapshot is needed. If it is nil, they cannot.
-	DefinitionsSuffice func(topic string, filled bool) bool
+	DefinitionsSuffice func(topic string) bool
 	// BackedUp returns the offset of the source's newest checkpoint in the log, and the offset up to which a backup
 	// contains the log. It is nil when the source is only being checked.
 	BackedUp func() (checkpoint, backedUp uint64, err error)

@@ -170,7 +170,7 @@ func definitionsSize(tables []*tabledef.Table) (n int) {
 }
 
 // definitionsSuffice implements Environment.DefinitionsSuffice. Only mirrors apply definitions to existing rows.
-func (m *Sources) definitionsSuffice(topic string, filled bool) bool {
+func (m *Sources) definitionsSuffice(topic string) bool {
 	for _, kind := range resource.Kinds() {
 		if !resource.KindOf(kind).ConsumesEvents {
 			continue
@@ -180,7 +180,7 @@ func (m *Sources) definitionsSuffice(topic string, filled bool) bool {
 			return false
 		}
 	}
-	return !filled || m.opts.InitialValues != nil && m.opts.InitialValues()
+	return true
 }
 
 // needsRows reports whether a resource other than a mirror may read a topic.

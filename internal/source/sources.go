@@ -48,9 +48,6 @@ type Options struct {
 	Cluster func() string
 	// BackedUp returns the offset up to which a backup contains a shard's log. It may be nil.
 	BackedUp func(shard uint32) uint64
-	// InitialValues reports whether the feature level excludes the releases whose mirrors ignore tabledef.Column.Initial.
-	// It may be nil. A source never raises the level, because an upstream migration must not prevent a rollback.
-	InitialValues func() bool
 	// Limits are the limits of a commit.
 	Limits *limits.Limits
 	Logger *slog.Logger
@@ -299,8 +296,8 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.opts.Limits, Validate: m.opts.Validate, Encode: m.opts.Encode, JSON: m.opts.JSON, SchemaView: s.schemaView,
 		OwnsStream: func(topic, key string) bool { return m.opts.Topics.Has(topic, key, shard) },
 		Written:    streamLister{log, s.name}, Backing: s.backing, Resources: m.opts.Resources, Logins: m.opts.Logins,
-		DefinitionsSuffice: func(topic string, filled bool) bool {
-			return len(s.spec.Committed) == 0 && m.definitionsSuffice(topic, filled)
+		DefinitionsSuffice: func(topic string) bool {
+			return len(s.spec.Committed) == 0 && m.definitionsSuffice(topic)
 		},
 		BackedUp: func() (checkpoint, backedUp uint64, err error) {
 			heads, _, err := log.Streams([]byte(event.Cursors), []byte(checkpointKey(s.id)), nil, false, 1)

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -197,22 +195,6 @@ func TestCallersOverHTTP(t *testing.T) {
 		defer r.Body.Close()
 		if got := string(must(io.ReadAll(r.Body))(t)); !strings.Contains(got, `"gestacaller": "token:ann"`) {
 			t.Errorf("pull: %s", got)
-		}
-	})
-}
-
-func TestRollingUpgrade(t *testing.T) {
-	testkit.Slow(t, "starts a cluster")
-	testcluster.Run(t, func(t *testing.T) {
-		c := testcluster.New(t, "n1", "n2", "n3")
-		c.Node("n3").Options = []node.Option{node.WithFeatureLevel(meta.FeatureViews)}
-		c.Start()
-		u := connect(t, c.Node("n1"), "")
-		u.apply(`{kind: subscription, name: old, topic: calls, where: "data.caller == 'caller'"}`)
-		for _, text := range []string{auditResource, `{kind: subscription, name: new, topic: calls, where: "caller.via == ''"}`} {
-			if code := codeOf(u.tryApply(text)); code != client.CodeUnsupported {
-				t.Errorf("%s: code %q", text, code)
-			}
 		}
 	})
 }

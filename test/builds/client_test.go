@@ -137,9 +137,6 @@ func TestClientIsStrictOnlyIfStarted(t *testing.T) {
 		must(t, err)
 		setEmail(t, plain, "ann", "a")
 		stop()
-		if level := n.Host().Meta().FeatureLevel(); level >= 10 {
-			t.Errorf("a handler without Start has raised the feature level to %d", level)
-		}
 
 		db := p.start(t)
 		mistake := client.Query{SQL: "select count(*) >= 0 from users where joined > 5"}

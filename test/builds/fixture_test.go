@@ -82,7 +82,7 @@ func expectNoChange(t *testing.T, n *testcluster.Node, action func()) {
 	describe := func() string {
 		m := n.Host().Meta()
 		must(t, m.Refresh(t.Context()))
-		return fmt.Sprintf("version %d, level %d, topics %v", m.ResourceVersion(), max(m.FeatureLevel(), 2), m.TopicNames())
+		return fmt.Sprintf("version %d, topics %v", m.ResourceVersion(), m.TopicNames())
 	}
 	before := describe()
 	action()

@@ -7,8 +7,6 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -239,25 +237,9 @@ func TestRefoldAllowsEveryEdit(t *testing.T) {
 	})
 }
 
-func TestOnlyAStartAdoptsItsFeatureLevel(t *testing.T) {
+func TestViewsOfABuildNeedAnEngine(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
-		n := testcluster.StartNode(t, node.WithFeatureLevel(meta.FeatureDeployments))
-		apply(t, n, "{kind: topic, name: other}")
-		expectRefusal(t, n, first(exactEmail), errs.Unsupported, "supports only level 9")
-		expectNoChange(t, n, func() {
-			n.Stop()
-			n.Options = nil
-			n.Start()
-			n.Await("the upgrade is recorded", func() bool {
-				return n.Host().Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel
-			})
-			expectRehearsal(t, n, first(exactEmail), "")
-		})
-		expectRefusal(t, n, first(emailView), errs.Unsupported, "Options.Views")
-		expectMessage(t, first(exactEmail).start(t, n).warnings, "from 3 to 10")
-		if level := n.Host().FeatureLevel(); level != meta.FeatureDeclaredTypes {
-			t.Errorf("the feature level is %d, want %d", level, meta.FeatureDeclaredTypes)
-		}
+		expectRefusal(t, testcluster.StartNode(t), first(emailView), errs.Unsupported, "Options.Views")
 	})
 }
 

@@ -21,7 +21,6 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -131,23 +130,12 @@ func TestClusterActions(t *testing.T) {
 
 func testClusterActions(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
-	c.Node("n3").Options = []node.Option{node.WithFeatureLevel(meta.FeatureMirrors)}
 	c.Start()
 	c.addShards("n1", 2, 3)
-	c.Await("the older member is named", func() bool { // the others may not have reported their levels yet
-		err := attachSender(t, c.Node("n1"), gateway.Caller{}, "order", drainRecorder{}, "payment")
-		if err == nil || c.Host("n1").FeatureLevel() > meta.FeatureAutomatic {
-			t.Fatalf("with an older member, the cluster is at level %d after %v", c.Host("n1").FeatureLevel(), err)
-		}
-		return errs.CodeOf(err) == errs.Unsupported && strings.Contains(err.Error(), "node n3")
-	})
-	c.Stop("n3")
-	c.Node("n3").Options = nil
-	c.Start("n3")
 	for i, topic := range []string{"order", "payment"} {
 		shard, name := uint32(i+1), fmt.Sprint("n", i+1)
-		c.Await(name+" leads a shard of an upgraded cluster", func() bool {
-			return c.Host("n3").Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel && c.Host(name).TransferShard(testcluster.Context(t), shard, name) == nil && c.Leader(shard) == name
+		c.Await(name+" leads a shard", func() bool {
+			return c.Host(name).TransferShard(testcluster.Context(t), shard, name) == nil && c.Leader(shard) == name
 		})
 		if _, err := c.Host(name).Meta().EnsureTopic(testcluster.Context(t), topic, meta.Layout{Shards: []uint32{shard}}); err != nil {
 			t.Fatal(err)

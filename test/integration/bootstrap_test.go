@@ -13,46 +13,9 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/vfs"
-	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// An initial member is lost with its data directory before it has registered. The others report it as expected, and it
-// can be replaced like any other node.
-func TestLostInitialMemberIsReplaced(t *testing.T) {
-	testkit.Slow(t, "starts a cluster")
-	testcluster.Run(t, func(t *testing.T) {
-		c := newTestCluster(t, "n1", "n2", "n3")
-		var founders []cluster.Founder
-		for i, name := range []string{"n1", "n2", "n3"} {
-			founders = append(founders, cluster.Founder{Replica: uint64(i + 1), Node: name, Peer: c.Node(name).Config.Cluster.PeerListen})
-		}
-		for _, f := range founders[:2] {
-			i := datadir.Identity{Format: datadir.FormatVersion, NodeID: f.Node, Incarnation: f.Replica, ClusterID: "c1", Founders: founders}
-			if err := datadir.WriteIdentity(vfs.OS(), c.Node(f.Node).Config.Data, i); err != nil {
-				t.Fatal(err)
-			}
-		}
-		c.Launch("n1", "n2")
-		c.Await("n3 is expected and blocks the feature level", func() bool {
-			s, err := clusterOf(c.Node("n1")).Status(testcluster.Context(t), &gestav1.ClusterStatusRequest{})
-			return err == nil && len(s.Nodes) == 2 && s.Feature == 0 && len(s.Expected) == 1 && s.Expected[0].NodeId == "n3" && s.Expected[0].PeerAddress == founders[2].Peer
-		})
-		if err := c.Host("n1").Remove(testcluster.Context(t), "n4", false); errs.CodeOf(err) != errs.NotFound {
-			t.Errorf("removing an unknown node: %v", err)
-		}
-		c.remove("n2", "n3", false)
-		c.Launch("n3") // with an empty data directory
-		c.AwaitVoters(1, "n1", "n2", "n3")
-		c.Await("the cluster reaches the latest feature level", func() bool { return c.Host("n1").FeatureLevel() == meta.FeatureAutomatic })
-		c.appendN("n3", "a", 1)
-		c.checkHeads("a", 1)
-	})
-}
 
 // A node that waits for other initial members names them on every listener, and can be stopped normally.
 func TestBootstrapReportsMissingMembers(t *testing.T) {

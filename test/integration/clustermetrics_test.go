@@ -40,7 +40,7 @@ func TestClusterMetrics(t *testing.T) {
 		c.Await("all cluster metrics are exported", func() bool {
 			return hasMetrics(t, c.Node(leader), `gesta_cluster_nodes{state="ready"} 3`, `gesta_shard_tolerates{shard="0"} 1`, `gesta_shard_tolerates{shard="1"} 1`, `gesta_shard_voters{shard="1"} 3`,
 				`gesta_replica_lag_entries{node="`+other+`",shard="1"} 0`, `gesta_replica_lag_seconds{node="`+lost+`",shard="1"} 0`, `gesta_peer_connected{node="`+other+`"} 1`,
-				`gesta_peer_messages_sent_total{class="log",node="`+other+`"} `, `gesta_peer_clock_offset_seconds{node="`+other+`"} `, "gesta_cluster_feature_level 2")
+				`gesta_peer_messages_sent_total{class="log",node="`+other+`"} `, `gesta_peer_clock_offset_seconds{node="`+other+`"} `, "gesta_cluster_feature_level 12")
 		})
 		if !hasMetrics(t, c.Node(other), `gesta_forwarded_total{code="ok"} `) && !hasMetrics(t, c.Node(lost), `gesta_forwarded_total{code="ok"} `) {
 			t.Error("no append was forwarded")

@@ -11,7 +11,6 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/inspect"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -45,39 +44,33 @@ func TestCompressionDefault(t *testing.T) {
 		c.Options = append(c.Options, packableSegments)
 		c.Start()
 		fillSegments(t, c.Client(), 1)
-		restartAfter := func(days time.Duration, level uint32) {
+		restartAfter := func(days time.Duration) {
 			c.Stop()
 			<-time.After(days * 24 * time.Hour)
-			c.Node("n2").Options = []node.Option{node.WithFeatureLevel(level)}
 			c.Start()
 			c.Settle()
 			fillSegments(t, c.Client(), 1)
 		}
-		for _, days := range []time.Duration{6, 2} { // a rollback, after which the first segment comes of age
-			restartAfter(days, meta.FeatureViews)
-			if level := c.Host("n1").FeatureLevel(); hasPackedSegment(c.Node("n1")) || level != meta.FeatureAutomatic {
-				t.Fatalf("a segment is packed, or the level has risen to %d", level)
-			}
+		restartAfter(6)
+		if hasPackedSegment(c.Node("n1")) {
+			t.Fatal("a segment is packed after six days, want seven")
 		}
-		restartAfter(0, meta.MaxFeatureLevel)
+		restartAfter(2)
 		c.Await("both nodes pack", func() bool { return hasPackedSegment(c.Node("n1")) && hasPackedSegment(c.Node("n2")) })
-		if level := c.Host("n1").FeatureLevel(); level != meta.FeatureDeployments {
-			t.Errorf("feature level %d", level)
-		}
 	})
 }
 
-func TestCompressionAfterUpgrade(t *testing.T) {
+func TestCompressAfterSetting(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
-		n := testcluster.StartNode(t, packableSegments, node.WithFeatureLevel(meta.FeatureViews))
+		n := testcluster.StartNode(t, packableSegments)
 		fillSegments(t, n.Client(), 1)
 		n.Stop()
 		<-time.After(30 * 24 * time.Hour)
-		n.Options = []node.Option{packableSegments}
+		n.Config.CompressAfter = "never"
 		n.Start()
 		<-time.After(90 * time.Second)
-		if hasPackedSegment(n) || n.Host().FeatureLevel() != meta.FeatureAutomatic {
-			t.Fatal("an upgraded node has packed a segment or raised its level")
+		if hasPackedSegment(n) {
+			t.Fatal("a segment is packed despite compress_after: never")
 		}
 		n.Stop()
 		for _, invalid := range []string{"", "0", "0s", "-1h", "7", "soon"} {

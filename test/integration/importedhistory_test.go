@@ -10,10 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -43,9 +40,6 @@ func TestEntitiesContinueFromImportedHistory(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		n := testcluster.StartNode(t)
 		c := n.Client()
-		if level := n.Host().FeatureLevel(); level >= meta.FeatureResources {
-			t.Fatalf("the feature level is %d before anything needs it", level)
-		}
 		for key, states := range map[string]int{"every": 3, "first": 1} {
 			a := importedHistory(t, key, 3)
 			a.Events, a.States = a.Events[:states], a.States[:states]
@@ -57,9 +51,6 @@ func TestEntitiesContinueFromImportedHistory(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-		}
-		if level := n.Host().FeatureLevel(); level != meta.FeatureResources {
-			t.Errorf("the feature level is %d", level)
 		}
 		handler := stocks("stock", 0)
 		handler.CheckReplay = true
@@ -180,36 +171,12 @@ func checkImportedStates(t *testing.T, n *testcluster.Node, c *client.Client) {
 	}
 }
 
-// TestHistoryImportRequiresUpgrade checks that importing a history is rejected, without raising the feature level, while
-// one node runs an older release. After the upgrade, any node accepts it and the others can read it.
-func TestHistoryImportRequiresUpgrade(t *testing.T) {
+// Any node accepts an imported history, and the others can read it.
+func TestHistoryImportInCluster(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
 	testcluster.Run(t, func(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
-		c.Node("n3").Options = []node.Option{node.WithFeatureLevel(meta.FeatureLayouts)}
 		c.Start()
-		for _, name := range []string{"n1", "n2"} {
-			_, err := c.Node(name).PinnedClient().Append(testcluster.Context(t), importedHistory(t, name, 2))
-			if client.CodeOf(err) != client.CodeUnsupported || !strings.Contains(err.Error(), "n3") {
-				t.Errorf("through %s, while n3 runs an older release: %v", name, err)
-			}
-			plain := importedHistory(t, name, 1)
-			plain.FirstRevision, plain.States = 0, nil
-			if _, err := c.Node(name).PinnedClient().Append(testcluster.Context(t), plain); err != nil {
-				t.Errorf("a plain append through %s: %v", name, err)
-			}
-		}
-		c.Stop("n3")
-		c.Node("n3").Options = nil
-		c.Start("n3")
-		c.Await("every node knows that n3 is upgraded", func() bool {
-			for _, n := range c.Running() {
-				if n.Host().Meta().SupportedFeatureLevel() < meta.FeatureResources {
-					return false
-				}
-			}
-			return true
-		})
 		for _, n := range c.Running() {
 			if r, err := n.PinnedClient().Append(testcluster.Context(t), importedHistory(t, "of "+n.Name, 2)); err != nil || r.Streams[0].LastRevision != 58 {
 				t.Errorf("through %s: %+v, %v", n.Name, r, err)

@@ -241,8 +241,7 @@ func runUntilKilled(t *testing.T, config string) {
 		l, err := files.Open(s)
 		return subscription.OpenedSink{TxSink: l}, err
 	}
-	n := start(t, conf, node.WithSinks(sinks))
-	testkit.Eventually(t, "the cluster has formed", func() bool { return n.Host().FeatureLevel() > 0 })
+	start(t, conf, node.WithSinks(sinks))
 	fmt.Print(servingMarker)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }

@@ -10,7 +10,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -200,15 +199,9 @@ func TestRefusedSummaryChangesNothing(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "now() is not allowed") {
 			t.Errorf("start: %v", err)
 		}
-		if level := f.node.Host().FeatureLevel(); level >= meta.FeatureSummaries {
-			t.Errorf("refusals have raised the feature level to %d", level)
-		}
 		f.fail(client.CodeInvalid, client.Query{SQL: "select * from loans"})
 
 		f.apply(view("", "a_b", valid))
-		if level := f.node.Host().FeatureLevel(); level != meta.FeatureSummaries {
-			t.Errorf("the feature level is %d", level)
-		}
 		refuse("a summary of view loans", "{kind: view, name: loans_a_b, topic: loan}")
 		refuse("taken or reserved", `{kind: view, name: loans_a, topic: loan, summaries: {b: {sql: "select count(*) as n from loans_a"}}}`)
 	})

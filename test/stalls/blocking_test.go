@@ -17,7 +17,6 @@ import (
 func TestRetentionJobThatPanicsDoesNotBlockOthers(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		s := newSite(t, 1, 2*time.Second)
-		s.enableRetention()
 		erasing, compacting := job{"retention", "erasing events"}, job{"retention", "compacting topics"}
 		for _, j := range []job{{"retention", "removing the events of deleted topics"}, compacting} {
 			remove := s.steps.of(j).refuse(errPanic)

@@ -116,7 +116,6 @@ func TestEveryWorker(t *testing.T) {
 func TestPanicInWorkersReadDoesNotCrashNode(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		s := newSite(t, 1, 2*time.Second)
-		s.enableRetention()
 		for _, j := range []job{{"retention", "compacting topics"}, {"schemas", "recording a schema change"}} {
 			s.checkFault(j, s.steps.of(j).refuse(errStoragePanic), errStoragePanic.Error())
 		}
@@ -149,6 +148,3 @@ func (s *site) checkFault(j job, remove func(), cause string) {
 	s.Await("the job resumes after: "+cause, func() bool { return passed.Load() > before })
 	s.awaitHealthy("after: " + cause)
 }
-
-// enableRetention makes the cluster adopt the feature level at which the retention jobs run.
-func (s *site) enableRetention() { s.apply("{kind: topic, name: large, keep: {bytes: 1MiB}}") }

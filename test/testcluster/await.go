@@ -115,8 +115,6 @@ func (c *Cluster) checkFormed() error {
 		switch {
 		case slices.ContainsFunc(host.Nodes(), func(other cluster.Node) bool { return other.Unresponsive }):
 			return fmt.Errorf("%s is not in contact with all members", n.Name)
-		case host.FeatureLevel() == 0:
-			return fmt.Errorf("%s has no feature level", n.Name)
 		case !n.HasShards(1):
 			return fmt.Errorf("%s has not opened its shards", n.Name)
 		}

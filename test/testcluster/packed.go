@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// packEverySegment makes a shard compress each segment as soon as it is sealed, at any feature level.
+// packEverySegment makes a shard compress each segment as soon as it is sealed.
 func packEverySegment(o *shard.Options) {
 	o.Compression = &shard.Compression{
 		Cutoff:  func() time.Time { return time.Now().AddDate(100, 0, 0) },

@@ -24,7 +24,7 @@ type Controller struct {
 // Control returns the state that controls the timer workers. Without the test clock, it ignores any stored shift.
 func (c *Controller) Control() (Control, <-chan struct{}) {
 	state, changed := c.Meta.Timers()
-	control := Control{Enabled: c.Meta.FeatureLevel() >= meta.FeatureActions, Paused: state.Paused != "", Confirmed: state.Resumed}
+	control := Control{Enabled: c.Meta.CanHaveTimers(), Paused: state.Paused != "", Confirmed: state.Resumed}
 	if c.TestClock {
 		control.Shift = state.TimerShift
 	}

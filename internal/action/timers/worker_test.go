@@ -222,7 +222,7 @@ func TestCheckpointsAreWrittenOnlyWhileTimersArePending(t *testing.T) {
 	})
 }
 
-func TestWorkerWaitsForTheFeatureLevel(t *testing.T) {
+func TestWorkerWaitsUntilEnabled(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.control.Enabled = false
 		id := f.set("a", 0)

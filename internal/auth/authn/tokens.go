@@ -75,7 +75,6 @@ func (s *Server) RotateToken(ctx context.Context, q *gestav1.RotateTokenRequest)
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	// Check before proposing, so that a mistyped name does not raise the cluster's feature level.
 	t, err := s.Store.Access().Token(q.GetName())
 	if err != nil {
 		return nil, cmp.Or(s.checkNotSecret("name", q.GetName()), err)

@@ -92,8 +92,6 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 	c.DerivedSecrets = server.Secret
 	newServer := func(p *node.Components) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
-		server.RequireFeatureLevel = p.RequireFeatureLevel
-		server.KeepsRollback = p.KeepsRollback
 		server.AwaitStreamed = p.AwaitStreamed
 		return server
 	}

@@ -70,30 +70,6 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 	}
 }
 
-func TestAccessRulesRequireFeatureLevel(t *testing.T) {
-	for spec, want := range map[string]uint32{
-		`{"actions":["operate","read"],"topics":["a"]}`:         FeatureResources,
-		`{"actions":["operate"],"sources":["a"]}`:               FeatureMirrors,
-		`{"actions":["read","erase"],"topics":["a"]}`:           FeatureViews,
-		`{"actions":["query"],"views":["a"]}`:                   FeatureDeployments,
-		`{"actions":["manage_views","operate"],"topics":["a"]}`: FeatureViews,
-	} {
-		item := resource.Item{Kind: resource.KindAccess, Name: "a", Spec: []byte(spec)}
-		apply := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{item}}}
-		if got, _ := apply.requiredLevel(); got != want {
-			t.Errorf("%s: got level %d, want %d", spec, got, want)
-		}
-	}
-}
-
-// An older member would ignore a rotation and accept only the previous secret.
-func TestRotationRequiresFeatureLevel(t *testing.T) {
-	c := command{Access: &authz.Change{Rotate: &authz.Rotation{Name: "a"}}}
-	if level, _ := c.requiredLevel(); level != FeatureViews {
-		t.Errorf("a rotation requires level %d", level)
-	}
-}
-
 // A restore to a time before a rotation must not revive the secret that it replaced.
 func TestRestoreKeepsRotation(t *testing.T) {
 	before, _ := applyCommand(t, newState(), command{Access: &authz.Change{Issue: &authz.IssuedToken{Name: "a", ID: "1", Hash: "old"}}})

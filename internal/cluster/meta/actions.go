@@ -18,7 +18,7 @@ import (
 const actionConcurrency = 1024
 
 // EnableActions creates the built-in subscriptions that deliver actions to the given distinct kinds, unless they exist.
-// It returns errs.Unsupported if a member does not support actions, or if a kind is Kafka-backed.
+// It returns errs.Unsupported if a kind is Kafka-backed.
 func (m *Meta) EnableActions(ctx context.Context, kinds []string) error {
 	a := resource.ChangeSet{Actor: "actions", Salt: strings.ToLower(rand.Text()[:8])}
 	for _, kind := range kinds {
@@ -36,12 +36,6 @@ func (m *Meta) EnableActions(ctx context.Context, kinds []string) error {
 	}
 	if len(a.Items) == 0 {
 		return nil
-	}
-	if _, _, err := m.Plan(a); err != nil { // a refusal must not raise the feature level
-		return err
-	}
-	if err := m.RequireFeatureLevel(ctx, resource.ActionDelivery.Level, resource.ActionDelivery.What); err != nil {
-		return err
 	}
 	_, _, err := m.ApplyResources(ctx, a)
 	return err

@@ -19,9 +19,6 @@ import (
 type catalog struct {
 	// enforcedByDefault is Options.AccessEnforced: access control is enforced until its mode is set explicitly.
 	enforcedByDefault bool
-	// ownReplica and ownLevel are Options.Replica and Options.Feature.
-	ownReplica uint64
-	ownLevel   uint32
 
 	state atomic.Pointer[state]
 
@@ -30,7 +27,7 @@ type catalog struct {
 	// resourcesChanged is closed and replaced whenever the resources change.
 	resourcesChanged chan struct{}
 	topicsChanged    chan struct{} // likewise for the set of topics
-	timersChanged    chan struct{} // likewise for Timers and the feature level
+	timersChanged    chan struct{} // likewise for Timers and CanHaveTimers
 	levelChanged     chan struct{} // likewise for the feature level
 }
 
@@ -38,7 +35,7 @@ type catalog struct {
 func (c *catalog) setState(next *state) {
 	next.summarize()
 	was := c.state.Swap(next)
-	if was == nil || was.Timers != next.Timers || was.Feature != next.Feature {
+	if was == nil || was.Timers != next.Timers || was.canHaveTimers() != next.canHaveTimers() {
 		c.watchMu.Lock()
 		broadcast(&c.timersChanged)
 		c.watchMu.Unlock()
@@ -112,12 +109,8 @@ func (c *catalog) ShardsOf(topic string) []uint32 {
 // TopicCount returns the number of topics.
 func (c *catalog) TopicCount() int { return c.state.Load().Topics.Len() }
 
-// Used reports whether a topic is marked as used, which blocks DeleteTopic. While some member does not support marks,
-// all topics count as marked, and a deletion relies on its caller's check of the shards.
-func (c *catalog) Used(topic []byte) bool {
-	s := c.state.Load()
-	return s.Topics.AtBytes(topic).Used || s.Feature < FeatureLayouts
-}
+// Used reports whether a topic is marked as used, which blocks DeleteTopic.
+func (c *catalog) Used(topic []byte) bool { return c.state.Load().Topics.AtBytes(topic).Used }
 
 // Reserved reports whether only a topic's entity handler may append to it. It does not allocate, because every append
 // calls it.
@@ -283,15 +276,4 @@ func (c *catalog) SupportedFeatureLevel() uint32 {
 		return 0
 	}
 	return slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(a.Feature, b.Feature) }).Feature
-}
-
-// olderMember returns a member that needs an upgrade for a feature level, if there is one. This node's own registration
-// is briefly outdated after its upgrade.
-func (c *catalog) olderMember(level uint32) (Member, bool) {
-	for _, m := range c.Members() {
-		if m.Feature < level && (m.Replica != c.ownReplica || c.ownLevel < level) {
-			return m, true
-		}
-	}
-	return Member{}, false
 }

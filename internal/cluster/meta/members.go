@@ -54,11 +54,10 @@ type Shard struct {
 	// History and Forks record the forks of the shard's log by forced recoveries. Both are zero if there were none.
 	History uint64 `json:"history,omitempty"`
 	Forks   []Fork `json:"forks,omitempty"`
-	// CompressByDefault is set on the first shard of a cluster that a release with compression has created. Earlier
-	// releases drop it, so it must never affect whether a command is accepted.
+	// CompressByDefault makes release 0.7 compress segments without being configured to. It is preserved for a rollback.
 	CompressByDefault bool `json:"compress,omitempty"`
-	// CreatedLevel, on the first shard, is the highest feature level of the release that created the cluster. Releases
-	// up to 0.5 drop it, so it must not affect whether a command is accepted either.
+	// CreatedLevel, on the first shard, is the highest feature level of the release that created the cluster. It is 0
+	// if release 0.5 or earlier has run the cluster.
 	CreatedLevel uint32 `json:"created_level,omitempty"`
 }
 
@@ -143,7 +142,7 @@ func (s *state) removeMember(r *removal) error {
 		changed := !slices.Contains(r.Checked, number) || slices.ContainsFunc(r.Placements[number], func(id uint64) bool {
 			return s.Removed[id] == "" && !slices.Contains(sh.Replicas, id)
 		})
-		if s.Feature >= FeatureLayouts && len(r.Checked) > 0 && slices.Contains(sh.Replicas, was.Replica) && changed {
+		if s.Feature >= levelPlacementChecks && len(r.Checked) > 0 && slices.Contains(sh.Replicas, was.Replica) && changed {
 			return errs.New(errs.Busy, "shard placement on node %s changed concurrently; retry", r.Node).With("node", r.Node)
 		}
 	}
@@ -169,15 +168,14 @@ func (s *state) drainMember(d *drain) error {
 	return nil
 }
 
-// putShard creates a shard, subject to limit, or changes its placement if its replicas still equal expected. Older
-// members do not know that condition, so it applies only from FeatureLayouts on.
+// putShard creates a shard, subject to limit, or changes its placement if its replicas still equal expected.
 func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 	next := *sh
 	was, known := s.Shards[sh.Number]
 	switch {
-	case known && len(expected) > 0 && s.Feature >= FeatureLayouts && (!slices.Equal(was.Replicas, expected) || was.Factor != sh.Factor):
+	case known && len(expected) > 0 && s.Feature >= levelPlacementChecks && (!slices.Equal(was.Replicas, expected) || was.Factor != sh.Factor):
 		return errs.New(errs.Conflict, "placement of shard %d changed concurrently; retry", sh.Number)
-	case s.Feature >= FeatureLayouts && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Removed[id] != "" && !slices.Contains(was.Replicas, id) }):
+	case s.Feature >= levelPlacementChecks && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Removed[id] != "" && !slices.Contains(was.Replicas, id) }):
 		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	case known && limit > 0:
 		return errs.New(errs.Conflict, "shard %d was created concurrently; retry to add another shard", sh.Number)

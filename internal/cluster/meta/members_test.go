@@ -9,7 +9,7 @@ import (
 // A shard placed on a node during its removal check blocks the removal. A placement after the removal is rejected.
 func TestPlacementRacesWithRemoval(t *testing.T) {
 	s := newState()
-	s.Feature = FeatureLayouts
+	s.Feature = MaxFeatureLevel
 	s.Members = map[string]Member{"a": {Node: "a", Replica: 1}, "b": {Node: "b", Replica: 2}}
 	place := func(number uint32) error {
 		return s.putShard(&Shard{Number: number, Replicas: []uint64{1}, Initial: []uint64{1}}, 8, nil)
@@ -41,7 +41,7 @@ func TestPlacementRacesWithRemoval(t *testing.T) {
 // The last requested replication factor wins, and a placement computed for another factor is rejected.
 func TestReplicationFactorChange(t *testing.T) {
 	s := newState()
-	s.Feature = FeatureLayouts
+	s.Feature = MaxFeatureLevel
 	all, one := []uint64{1, 2, 3}, []uint64{1}
 	if err := s.putShard(&Shard{Number: 1, Factor: 3, Replicas: all, Initial: all}, 8, nil); err != nil {
 		t.Fatal(err)

@@ -16,8 +16,6 @@ type Options struct {
 	FS      vfs.FS
 	Dir     string
 	Replica uint64
-	// Feature is the highest feature level that this node supports.
-	Feature uint32
 	// Voters and RecordReplica are as in shard.Options.
 	Voters        []uint64
 	RecordReplica func() error
@@ -36,9 +34,6 @@ type Options struct {
 	Poisoned func(error)
 	// Changed, if set, is called when the members or shards may have changed. It must not block.
 	Changed func()
-	// FoundersRegistered reports whether every founder has registered. The feature level is not raised until then. Nil
-	// means true.
-	FoundersRegistered func() bool
 	// AccessEnforced is set if this node bootstrapped the cluster with access control enforced. It applies until the
 	// mode is set explicitly.
 	AccessEnforced bool
@@ -75,7 +70,7 @@ func Open(o Options) (*Meta, error) {
 
 // openIdle opens the directory and loads the state, but starts no goroutine.
 func openIdle(o Options) (*Meta, error) {
-	m := &Meta{catalog: catalog{enforcedByDefault: o.AccessEnforced, ownReplica: o.Replica, ownLevel: o.Feature}, o: o}
+	m := &Meta{catalog: catalog{enforcedByDefault: o.AccessEnforced}, o: o}
 	var err error
 	if m.raftNode, err = openRaftNode(o, &m.catalog); err != nil {
 		return nil, err

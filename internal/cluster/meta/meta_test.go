@@ -271,10 +271,7 @@ func TestDeleteOrUse(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !m.Used([]byte("used")) {
-		t.Fatal("marks are used before every member supports them")
-	}
-	if err := errors.Join(m.RaiseFeatureLevel(t.Context(), MaxFeatureLevel), m.UseTopics(t.Context(), []string{"used"})); err != nil {
+	if err := m.UseTopics(t.Context(), []string{"used"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.DeleteTopic(t.Context(), "empty"); err != nil {

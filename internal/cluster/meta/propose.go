@@ -36,9 +36,6 @@ const retryInterval = 50 * time.Millisecond
 
 // propose commits a command, forwarding it to the leader if necessary, and waits until it is applied locally.
 func (m *Meta) propose(ctx context.Context, c command) error {
-	if err := m.awaitLevel(ctx, &c); err != nil {
-		return err
-	}
 	payload, err := json.Marshal(c)
 	if err != nil {
 		return err

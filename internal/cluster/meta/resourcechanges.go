@@ -24,9 +24,6 @@ func (m *Meta) ApplyResources(ctx context.Context, a resource.ChangeSet) ([]reso
 		if err != nil || !resource.HasChanges(effects) {
 			return effects, change, err
 		}
-		if err := m.enableReceipts(ctx, a.Items); err != nil {
-			return nil, 0, err
-		}
 		planned := a
 		before := change - 1
 		planned.Expect = &before // apply exactly what was planned

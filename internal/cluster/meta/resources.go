@@ -208,7 +208,7 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.PreviousName).With("field", "was")
 	}
 	s.Resources.Delete(ref{d.Kind, d.PreviousName}.key())
-	if s.Feature >= FeatureDeclaredTypes { // an older member would not record it
+	if s.Feature >= levelFormerNames {
 		kept := old.FormerNames[max(0, len(old.FormerNames)-maxVersions+1):]
 		old.FormerNames = append(slices.Clone(kept), old.Name)
 	}

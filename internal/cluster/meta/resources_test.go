@@ -11,10 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// member registers a sole member that supports every feature level.
+// member registers a sole member, and raises the feature level as a starting node does.
 func member(t *testing.T, m *Meta) {
 	t.Helper()
 	if err := m.PutMember(t.Context(), Member{Node: "n1", Replica: 1, Feature: MaxFeatureLevel}); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.RaiseFeatureLevel(t.Context(), MaxFeatureLevel); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.PutShard(t.Context(), Shard{Number: 1}, 0); err != nil {

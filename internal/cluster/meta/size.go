@@ -48,10 +48,9 @@ func resourceBytes(r *resource.Resource) int {
 	return total
 }
 
-// checkSize rejects a state that has grown too large. Below FeatureResources it accepts everything, to match releases
-// without this limit.
+// checkSize rejects a state that has grown too large.
 func (s *state) checkSize() error {
-	if s.Feature < FeatureResources {
+	if s.Feature < levelSizeLimit {
 		return nil
 	}
 	if size := s.summarize().bytes; size > maxStateBytes {

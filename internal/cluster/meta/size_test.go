@@ -32,7 +32,7 @@ func applyCommand(t *testing.T, s *state, c command) (*state, error) {
 func TestStateFitsInAMessage(t *testing.T) {
 	testkit.Slow(t, "fills the metadata to its limit")
 	s := newState()
-	s.Feature = FeatureResources
+	s.Feature = MaxFeatureLevel
 	s.Shards = map[uint32]Shard{1: {Number: 1}}
 	position := strings.Repeat("p", 30_000)
 	for i := range 1000 {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/ordered"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -27,6 +28,7 @@ type summary struct {
 	kafkaBacked map[string]uint32              // the shard of each Kafka-backed topic
 	deleting    map[string][]uint32            // the deleted topics that shards have not removed yet
 	forWorkers  ordered.Map[resource.Resource] // see WorkerView
+	actionKinds int                            // the number of kinds that have a subscription for their actions
 	audit       auditSummary
 	resourceIDs multiset
 	eventTypes  multiset // the event types that schemas describe; see describedTypes
@@ -77,6 +79,9 @@ func (x *summary) countResource(key string, r *resource.Resource, sign int) {
 		x.forWorkers.Delete(key)
 	} else if concernsWorkers(r) {
 		x.forWorkers.Set(key, *r)
+	}
+	if _, deliversActions := action.KindOf(r.Name); deliversActions {
+		x.actionKinds += sign
 	}
 	x.audit.count(key, r, sign)
 	x.resourceIDs.add(r.ID, sign)

@@ -60,14 +60,22 @@ func (t *Timers) change(c *timersChange) {
 	t.CommandShift, t.TimerShift = max(t.CommandShift, c.CommandShift), max(t.TimerShift, c.TimerShift)
 }
 
-// Timers returns the state that controls the timer workers. The channel is closed when it or the cluster's feature
-// level changes.
+// Timers returns the state that controls the timer workers. The channel is closed when it or the result of
+// CanHaveTimers changes.
 func (c *catalog) Timers() (t Timers, changed <-chan struct{}) {
 	c.watchMu.Lock()
 	changed = c.timersChanged
 	c.watchMu.Unlock()
 	return c.state.Load().Timers, changed // Load the state after the channel, so that no change is missed.
 }
+
+// CanHaveTimers reports whether a handler has declared actions, or an operator has paused timers or advanced the test
+// clock. It never becomes false again, because the subscriptions that deliver actions cannot be deleted.
+//
+// Other clusters run no timer workers, and need no "gesta timers resume" after a restore or a long outage.
+func (c *catalog) CanHaveTimers() bool { return c.state.Load().canHaveTimers() }
+
+func (s *state) canHaveTimers() bool { return s.summary.actionKinds > 0 || s.Timers != Timers{} }
 
 // PauseTimers pauses all timers at an operator's request.
 func (m *Meta) PauseTimers(ctx context.Context) error {
@@ -82,7 +90,7 @@ func (m *Meta) PauseTimersForClock(ctx context.Context, detail string, resumed t
 
 // ResumeTimers ends a pause with any cause, and records now as a time that the operator has confirmed.
 func (m *Meta) ResumeTimers(ctx context.Context, now time.Time) error {
-	if err := m.Refresh(ctx); err != nil || m.FeatureLevel() < FeatureActions { // no timer exists, so keep the level
+	if err := m.Refresh(ctx); err != nil || !m.CanHaveTimers() {
 		return err
 	}
 	return m.changeTimers(ctx, timersChange{Resume: now.UTC()})
@@ -95,7 +103,7 @@ func (m *Meta) ShiftClock(ctx context.Context, commands, timers time.Duration) e
 
 // autoPauseTimers pauses all timers after a recovery, if the cluster can have any.
 func (m *Meta) autoPauseTimers(ctx context.Context) error {
-	if m.FeatureLevel() < FeatureActions {
+	if !m.CanHaveTimers() {
 		return nil
 	}
 	return m.changeTimers(ctx, timersChange{Pause: TimersPausedByRecovery})
@@ -103,8 +111,5 @@ func (m *Meta) autoPauseTimers(ctx context.Context) error {
 
 // changeTimers proposes a change of Timers.
 func (m *Meta) changeTimers(ctx context.Context, c timersChange) error {
-	if err := m.RequireFeatureLevel(ctx, FeatureActions, "controlling timers"); err != nil {
-		return err
-	}
 	return m.propose(ctx, command{Timers: &c})
 }

@@ -122,47 +122,24 @@ func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) 
 		if v.Columns, err = s.listColumns(ctx, v.Ingestable); err == nil {
 			v.Inherited, err = s.findInherited(ctx, e, v.Ingestable)
 		}
-		if err == nil {
-			v.ExactFormat, err = s.findExactFormat(ctx, c, v.Ingestable)
-		}
+		v.ExactFormat = exactFormatTypes(c, v.Ingestable)
 	case isProjection(v.Document):
-		if err = checkProjection(c, e.with(v), s.Env); err == nil {
-			err = s.requireUpgraded(ctx, "a projection")
-		}
-	case v.Table != nil && slices.ContainsFunc(v.Table.Columns, func(c document.Column) bool { return c.Select != "" }):
-		v.Converts = true
-		err = s.RequireFeatureLevel(ctx, exactFeatureLevel, "a syncable with a wildcard path")
+		err = checkProjection(c, e.with(v), s.Env)
 	case v.Table != nil:
-		err = s.requireUpgraded(ctx, "a SQL syncable")
-		if v.Converts = err == nil; errs.CodeOf(err) == errs.Unsupported {
-			err = nil
-		}
+		v.Converts = true
 	}
-	if err != nil {
-		return err
-	}
-	return s.checkMigratable(ctx, c, e, v.Document)
+	return err
 }
 
-// findExactFormat returns version.ExactFormat for an ingestable. A type keeps the format in which it was first
-// captured, even under another ingestable, because its consumers have stored the keys. A cluster from before 0.5
-// keeps the former format until something else raises its feature level.
-func (s *session) findExactFormat(ctx context.Context, c *catalog, in *document.Ingestable) (types []string, err error) {
-	if keeps, err := s.KeepsRollback(ctx, exactFeatureLevel); keeps || err != nil {
-		return nil, err
-	}
+// exactFormatTypes returns version.ExactFormat for an ingestable. A type keeps the format in which it was first
+// captured, even under another ingestable, because its consumers have stored the keys.
+func exactFormatTypes(c *catalog, in *document.Ingestable) (types []string) {
 	for _, t := range in.Topics {
 		if !c.get(document.KindType, t.Rows.Topic).formerFormat {
 			types = append(types, t.Rows.Topic)
 		}
 	}
-	if len(types) > 0 {
-		err = s.RequireFeatureLevel(ctx, exactFeatureLevel, "a new ingestable")
-	}
-	if errs.CodeOf(err) == errs.Unsupported {
-		return nil, nil // a member runs an older release
-	}
-	return types, err
+	return types
 }
 
 // claimName prepares the name of a new ingestable or syncable. It removes a resource that an interrupted request has

@@ -1,13 +1,11 @@
 package committed
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
@@ -23,6 +21,7 @@ func TestCapturedTypesKeepTheirFormat(t *testing.T) {
 		mappings = [{jsonName = "id", column = "id"}]`
 	testcluster.Run(t, func(t *testing.T) {
 		s := start(t)
+		isEarlierRelease := false
 		post := func(id, typeID string, wantExact bool) {
 			t.Helper()
 			exchange{"POST /v1/type/" + typeID, plainType, "200"}.check(t, s)
@@ -34,8 +33,11 @@ func TestCapturedTypesKeepTheirFormat(t *testing.T) {
 			// The node has no connectors, so the document is stored without being applied.
 			e := c.get(document.KindIngestable, id)
 			v := &version{Number: len(e.versions) + 1, Text: strings.ReplaceAll(ingestable, "TYPE", typeID)}
-			err = errors.Join(v.parse(e.kind), own.prepare(t.Context(), c, e, v), own.store(t.Context(), e, v))
-			if err != nil {
+			err = errors.Join(v.parse(e.kind), own.prepare(t.Context(), c, e, v))
+			if isEarlierRelease {
+				v.ExactFormat = nil
+			}
+			if err := errors.Join(err, own.store(t.Context(), e, v)); err != nil {
 				t.Fatal(err)
 			}
 			source, err := own.source(t.Context(), c, v)
@@ -43,15 +45,9 @@ func TestCapturedTypesKeepTheirFormat(t *testing.T) {
 				t.Errorf("ingestable %s became %+v, %v", id, source, err)
 			}
 		}
-		upgraded := s.RequireFeatureLevel
-		s.RequireFeatureLevel = func(context.Context, uint32, string) error { return errs.New(errs.Unsupported, "old member") }
+		isEarlierRelease = true
 		post("first", "old", false)
-		s.RequireFeatureLevel = upgraded
-		asNewCluster := s.KeepsRollback
-		s.KeepsRollback = func(_ context.Context, level uint32) (bool, error) { return level == 9, nil }
-		post("early", "upgraded", false)
-		s.KeepsRollback = asNewCluster
-		post("early", "upgraded", false)
+		isEarlierRelease = false
 		post("first", "old", false)
 		exchange{"DELETE /v1/ingestable/first", "", "200"}.check(t, s)
 		post("second", "old", false)

@@ -195,10 +195,6 @@ func (r *request) importCommit(c *catalog, commit ImportedCommit, after importRe
 		}
 		metadata := map[string]string{resource.MetadataImportIndex: strconv.FormatUint(commit.Index, 10)}
 		if e.Captured {
-			// The ingestable that takes over must continue with these keys.
-			if err := r.RequireFeatureLevel(r.ctx, exactFeatureLevel, "importing captured entities"); err != nil {
-				return err
-			}
 			metadata[resource.MetadataEntityKey] = e.Key
 			metadata[resource.MetadataGeneration] = "1"
 		}

@@ -37,22 +37,6 @@ func migrationErrors(typ entry) records[migrationError] {
 	return records[migrationError]("migration-errors/" + typ.id)
 }
 
-// checkMigratable returns an error if a document would make a syncable run a program that an older node ignores.
-func (s *session) checkMigratable(ctx context.Context, c *catalog, e entry, d *document.Document) error {
-	const feature = "an always-current syncable of a type with a transform"
-	runs := func(syncable *document.Document) bool {
-		return syncable.Delivery() != nil && syncable.Delivery().AlwaysCurrent
-	}
-	transforms := func(v *version) bool { return v.Type.Transform != "" }
-	switch {
-	case d.Type != nil && d.Type.Transform != "" && slices.ContainsFunc(dependents(c, e), func(user entry) bool { return runs(user.current().Document) }):
-		return s.requireUpgraded(ctx, feature)
-	case runs(d) && slices.ContainsFunc(c.get(document.KindType, d.Delivery().Topic).versions, transforms):
-		return s.requireUpgraded(ctx, feature)
-	}
-	return nil
-}
-
 // migrate converts an upsert to the current version of its type. The failure of a program is a *migrationError.
 func (s *session) migrate(ctx context.Context, typ entry, e *eventwire.Event) (err error) {
 	for _, v := range typ.versions[min(max(int(e.SchemaVersion), 1), len(typ.versions)):] {

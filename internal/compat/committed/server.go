@@ -42,10 +42,6 @@ type Server struct {
 	CheckHost func(*http.Request) error
 	// Memory is the node's budget for request bodies. Set it before Serve.
 	Memory *gateway.Budget
-	// RequireFeatureLevel raises the cluster's feature level. Set it before Serve.
-	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
-	// KeepsRollback reports whether adopting a feature level would prevent a rollback. Set it before Serve.
-	KeepsRollback func(ctx context.Context, level uint32) (bool, error)
 	// AwaitStreamed waits until a source has reached the current end of its database's log. Set it before Serve.
 	AwaitStreamed func(ctx context.Context, source string) error
 

@@ -50,8 +50,7 @@ func start(t *testing.T, variables ...string) *Server {
 	}
 	n := testcluster.NewNode(t, testcluster.DefaultConfig(t))
 	n.AddServer("committed", func(p *node.Components) node.Server {
-		s.CheckHost, s.Memory, s.RequireFeatureLevel = p.CheckHost, p.Memory.Requests, p.RequireFeatureLevel
-		s.KeepsRollback = p.KeepsRollback
+		s.CheckHost, s.Memory = p.CheckHost, p.Memory.Requests
 		s.AwaitStreamed = p.AwaitStreamed
 		return s
 	})

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 )
 
-// Reconciling a syncable that an older release has stored must not raise the feature level.
+// Reconciling a syncable that an older release has stored must not change the values that it writes.
 func TestConversionsAreRecordedInTheVersion(t *testing.T) {
 	for _, key := range []string{"", "primaryKey = 'raw'\n", "keyColumn = 'raw'\n"} {
 		for _, converts := range []bool{false, true} {
@@ -19,7 +19,7 @@ func TestConversionsAreRecordedInTheVersion(t *testing.T) {
 			}
 			mapping := tableMapping(nil, document.Postgres, v)
 			text, _ := json.Marshal(mapping)
-			if mapping.HasConditionsOrConversions() != converts || strings.Contains(string(text), "base64Decode") == converts {
+			if strings.Contains(string(text), `"committed`) != converts || strings.Contains(string(text), "base64Decode") == converts {
 				t.Errorf("with %q and Converts = %t, the mapping is %s", key, converts, text)
 			}
 		}

@@ -61,8 +61,7 @@ func (s *session) confirmedStatus(ctx context.Context, id string) (*ingestableSt
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	err = s.AwaitStreamed(ctx, nameOf(id))
-	if err != nil && errs.CodeOf(err) != errs.Unsupported { // a node of release 0.5 has only the sample
+	if s.AwaitStreamed(ctx, nameOf(id)) != nil {
 		status.CaughtUp = false
 		status.Lag = 1
 	}

@@ -52,30 +52,11 @@ func (s *session) checkType(ctx context.Context, e entry, v *version) error {
 			return err
 		}
 	}
-	if jq.UsesDates(t.Transform) {
-		if err := s.RequireFeatureLevel(ctx, exactFeatureLevel, "a transform with a date function"); err != nil {
-			return err
-		}
-	}
 	if !t.Protobuf {
 		return nil
 	}
-	if _, err := v.message(); err != nil {
-		return err
-	}
-	return s.requireUpgraded(ctx, "a Protobuf type")
-}
-
-// requiredFeatureLevel is meta.FeatureViews, from which all members understand projections, Protobuf types and
-// transforms.
-const requiredFeatureLevel = 8
-
-// exactFeatureLevel is meta.FeatureDeployments, which adds wildcard paths, date functions and version.ExactFormat.
-const exactFeatureLevel = 9
-
-// requireUpgraded keeps the releases that would misread a feature out of the cluster, or fails if one is a member.
-func (s *session) requireUpgraded(ctx context.Context, feature string) error {
-	return s.RequireFeatureLevel(ctx, requiredFeatureLevel, feature)
+	_, err := v.message()
+	return err
 }
 
 // compileMessage returns the Protobuf message of a type. Its name may omit the package.

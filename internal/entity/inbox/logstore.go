@@ -24,9 +24,6 @@ type LogStore struct {
 
 // Supports reports whether the commits of an entity kind can carry receipts. Those of a Kafka-backed kind cannot.
 func (s LogStore) Supports(ctx context.Context, kind string) (bool, error) {
-	if s.Meta.FeatureLevel() < meta.FeatureReceipts {
-		return false, nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	t, _, err := s.Router.Topic(ctx, []byte(kind))
@@ -97,7 +94,7 @@ func (s LogStore) Place(ctx context.Context, to Target, from uint32, sent time.T
 		return p, Unavailable(err)
 	case exists && sent.Before(t.Created.Add(creationMargin)):
 		own = t.ShardOf([]byte(to.Key))
-	case !exists && s.Meta.WasDropped(to.Kind) && !s.hasOlderMember():
+	case !exists && s.Meta.WasDropped(to.Kind):
 		p.Orphans = in(from)
 	default:
 		return p, nil
@@ -108,17 +105,6 @@ func (s LogStore) Place(ctx context.Context, to Target, from uint32, sent time.T
 		}
 	}
 	return p, nil
-}
-
-// hasOlderMember reports whether a member would miss a receipt in the sender's shard, and deliver its command after the
-// topic is recreated. The feature level is not raised, because that would rule out a downgrade without any request.
-func (s LogStore) hasOlderMember() bool {
-	for _, m := range s.Meta.Members() {
-		if m.Feature < meta.FeatureViews {
-			return true
-		}
-	}
-	return false
 }
 
 // CreatingStore is a LogStore that can store a receipt for any target.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
@@ -101,10 +100,6 @@ func (s *Service) repeatSearches(ctx context.Context, undone []datadir.UndoneOwn
 		return err
 	})
 	if err != nil || len(all) == 0 {
-		return nil, err
-	}
-	// The request may come from an included timeline with a higher level.
-	if err := s.Meta.RequireFeatureLevel(ctx, meta.FeatureDeployments, "repeating the erasure of an owner"); err != nil {
 		return nil, err
 	}
 	for _, shared := range groupSearches(all) {

@@ -13,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
@@ -67,9 +66,6 @@ func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
 
 // round takes one step of each pending request, so that none blocks the others.
 func (w *worker) round(ctx context.Context) (advanced bool, failure error) {
-	if w.Meta.FeatureLevel() < meta.FeatureDeployments {
-		return false, nil
-	}
 	if err := w.readRequests(ctx); err != nil {
 		return false, err
 	}

@@ -39,13 +39,3 @@ func spellingHint(one schema.Ignored) string {
 	}
 	return ""
 }
-
-// Extended reports whether nodes below cluster feature level 6 cannot compile one of the JSON Schemas.
-func (c *Schema) Extended() bool {
-	for _, form := range c.versions {
-		if form, is := form.(jsonForm); is && form.Extended() {
-			return true
-		}
-	}
-	return false
-}

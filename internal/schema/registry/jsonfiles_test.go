@@ -36,8 +36,5 @@ func TestReferencedFilesKeepDistinctNames(t *testing.T) {
 		if form := c.versions[0]; form.Check([]byte(`{"a": "x", "b": 1}`)) != nil || form.Check([]byte(`{"a": 1}`)) == nil {
 			t.Errorf("%s: a reference leads to the wrong file", properties)
 		}
-		if c.Extended() != strings.Contains(want, "..") {
-			t.Errorf("%s: Extended = %v", properties, c.Extended())
-		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
@@ -253,7 +254,7 @@ func start(t testing.TB, b *addressBook, id uint64, addr string, change ...func(
 	l := limits.Default()
 	n := &node{h: newHost(), book: b, logs: new(logBuffer), served: make(chan error, 1)}
 	o := Options{
-		Self: Self{Cluster: "c", Node: fmt.Sprint("n", id), Incarnation: id, Feature: 3, Version: "v"}, Resolver: b.resolve, Handler: n.h, Limits: &l,
+		Self: Self{Cluster: "c", Node: fmt.Sprint("n", id), Incarnation: id, Feature: feature.MaxLevel, Version: "v"}, Resolver: b.resolve, Handler: n.h, Limits: &l,
 		Logger: slog.New(slog.NewTextHandler(n.logs, nil)), extraTimeout: testTimeout,
 	}
 	if testkit.IsVirtual(t) { // no stall can reach the production timeouts

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -61,7 +63,7 @@ func TestHandshakeRejections(t *testing.T) {
 			defer mu.Unlock()
 			refused[reason]++
 		}}
-		o.Level = func() uint32 { return 2 }
+		o.Level = func() uint32 { return feature.MaxLevel }
 		o.Admit = func(p Peer) error {
 			if p.Node == "removed" {
 				return errs.New(errs.Gone, "node %s was removed", p.Node)
@@ -84,8 +86,8 @@ func TestHandshakeRejections(t *testing.T) {
 		{"an old protocol", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 0, 0 }, errs.Unsupported, "protocol"},
 		{"a new protocol", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 9, 8 }, errs.Unsupported, "protocol"},
 		{"a newer one that still speaks ours", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 9, 1 }, "", ""},
-		{"too few features", func(h *peerv1.Hello) { h.Feature = 1 }, errs.Unsupported, "feature"},
-		{"too many features", func(h *peerv1.Hello) { h.Feature, h.Level = 5, 4 }, errs.Unsupported, "feature"},
+		{"too few features", func(h *peerv1.Hello) { h.Feature = feature.MinLevel }, errs.Unsupported, "feature"},
+		{"too many features", func(h *peerv1.Hello) { h.Feature, h.Level = 99, feature.MaxLevel+1 }, errs.Unsupported, "feature"},
 		{"a removed node", func(h *peerv1.Hello) { h.Node = "removed" }, errs.Gone, "admission"},
 		{"no incarnation", func(h *peerv1.Hello) { h.Incarnation = 0 }, errs.Invalid, "protocol"},
 	} {
@@ -100,6 +102,31 @@ func TestHandshakeRejections(t *testing.T) {
 		}
 		clear(refused)
 		mu.Unlock()
+	}
+}
+
+// A peer from before release 0.7 is refused, even while the cluster's level is one that it supports.
+func TestPeerBelowMinLevelIsRefused(t *testing.T) {
+	t.Parallel()
+	const want = "node n2 runs 0.6.0; a rolling upgrade needs 0.7 or later; stop all nodes, and start them with this release"
+	known := newAddressBook()
+	current := start(t, known, 1, "", func(o *Options) { o.Level = func() uint32 { return 2 } })
+	old := start(t, known, 2, "", func(o *Options) { o.Self.Feature, o.Self.Version = 10, "0.6.0" })
+	previous := start(t, known, 3, "", func(o *Options) { o.Self.Feature = feature.MinLevel })
+
+	_, callErr := old.Call(testContext(t), 1, "echo", nil)
+	_, responderErr := current.checkResponder(old.header(1), 2)
+	for name, err := range map[string]error{
+		"its stream":     old.handshake(t, current, func(*peerv1.Hello) {}),
+		"its call":       callErr,
+		"a stream to it": responderErr,
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", name, err, want)
+		}
+	}
+	if err := previous.handshake(t, current, func(*peerv1.Hello) {}); err != nil {
+		t.Errorf("got %v for a stream of the previous release, want no error", err)
 	}
 }
 

@@ -102,7 +102,7 @@ func TestPeersReportHealthAndTime(t *testing.T) {
 		return s.RoundTrip > 0 && (s.ClockOffset-time.Hour).Abs() <= s.RoundTrip
 	})
 	s := a.peer(2)
-	if s.Node != "n2" || s.Version != "w" || s.Feature != 3 || string(s.Health) != "well" || s.HealthAt.IsZero() || s.LastContact.IsZero() || s.Addr != b.addr || s.Reason != "" {
+	if s.Node != "n2" || s.Version != "w" || s.Feature != b.opts.Self.Feature || string(s.Health) != "well" || s.HealthAt.IsZero() || s.LastContact.IsZero() || s.Addr != b.addr || s.Reason != "" {
 		t.Errorf("%+v", s)
 	}
 }

@@ -29,7 +29,7 @@ func (s *schemaTracker) alterDefinition(e *namedEffect, t *table, o *outcome) (s
 		c := s.filledColumn(&e.alter.filled[i], t)
 		filled, suffices = append(filled, c), c.Initial != "" && shape.Index(c.Name) < 0
 	}
-	if ask := s.connector.environment.DefinitionsSuffice; suffices && ask != nil && ask(latest.Topic, len(filled) > 0) {
+	if ask := s.connector.environment.DefinitionsSuffice; suffices && ask != nil && ask(latest.Topic) {
 		shape.Columns = append(shape.Columns, filled...)
 	} else {
 		suffices = false

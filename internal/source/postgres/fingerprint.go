@@ -58,7 +58,7 @@ type fingerprint struct {
 	missing   []string            // attribute numbers of the columns that have a missingValue
 	defined   []tabledef.Column   // the columns of the table's latest definition
 
-	definitionsSuffice func(filled bool) bool // see source.Environment
+	definitionsSuffice func() bool // see source.Environment
 }
 
 // lacksInitial reports whether a column has been defined without an initial value.

@@ -93,8 +93,8 @@ func (f *feed) readTableStates(ctx context.Context, sql session, tables ...table
 			m.setTarget(c.routing, rel)
 		}
 		m.Fingerprint.defined = f.latestDefinition(rel).Columns
-		m.Fingerprint.definitionsSuffice = func(filled bool) bool {
-			return c.environment.DefinitionsSuffice != nil && c.environment.DefinitionsSuffice(cdc.TopicOf(c.source, rel), filled)
+		m.Fingerprint.definitionsSuffice = func() bool {
+			return c.environment.DefinitionsSuffice != nil && c.environment.DefinitionsSuffice(cdc.TopicOf(c.source, rel))
 		}
 		states[name.String()] = m
 	}
@@ -197,7 +197,7 @@ func (ts *tableState) changedColumn(c []string, now *tableState) string {
 // keepsValues reports whether a column is unchanged, or has only been given a name that no events have.
 func (ts *tableState) keepsValues(was, c []string, now *tableState) bool {
 	return slices.Equal(was[2:4], c[2:4]) && (was[4] == c[4] ||
-		ts.Fingerprint != nil && !ts.hasColumn(c[4]) && !slices.Contains(ts.Fingerprint.Former, c[4]) && now.Fingerprint.definitionsSuffice(false))
+		ts.Fingerprint != nil && !ts.hasColumn(c[4]) && !slices.Contains(ts.Fingerprint.Former, c[4]) && now.Fingerprint.definitionsSuffice())
 }
 
 // addedUniformly reports whether a new column is absent from the events of the existing rows, and is known to be NULL in
@@ -217,7 +217,7 @@ func (ts *tableState) addedUniformly(c []string, now *tableState) bool {
 	// the last check may have had the same name just before.
 	dropped := was.Attributes+added != now.Fingerprint.Attributes || len(ts.Columns)+added != len(now.Columns)
 	return was.File == now.Fingerprint.File && !dropped && !slices.Contains(was.Former, c[4]) &&
-		(c[0] != "d" || now.Fingerprint.definitionsSuffice(true))
+		(c[0] != "d" || now.Fingerprint.definitionsSuffice())
 }
 
 func (ts *tableState) hasColumn(name string) bool {

@@ -251,10 +251,6 @@ func (c *client) append(o *op, l *process, timeout time.Duration) error {
 
 func (c *client) handleResponse(o *op, l *process, err error) {
 	code := errs.CodeOf(err)
-	// a member that never started has not reported its feature level
-	if code == errs.Unsupported && o.commit.ImportsHistory() {
-		code = errs.Unavailable
-	}
 	o.attempts = append(o.attempts, fmt.Sprintf("%s: %s", l.m.name, outcomeOf(err)))
 	stats := func(add func(*Stats)) { c.w.record.count(add) }
 	switch code {

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
@@ -153,9 +152,7 @@ func addWriteSide(t testing.TB, n *testcluster.Node, s *chiefofstate.Settings) *
 // awaitSettled waits until a new node calls the handler only once for each command.
 func awaitSettled(t testing.TB, n *testcluster.Node) {
 	t.Helper()
-	// Below this level, a command with several events is retried, and so reaches the handler more than once.
-	testkit.Eventually(t, "the feature level is raised", func() bool { return n.Host().FeatureLevel() >= meta.FeatureResources })
-	// So is the first command, if its topic cannot be marked as used within half a second.
+	// The first command is retried if its topic cannot be marked as used within half a second.
 	testkit.Eventually(t, "the topic is marked as used", func() bool {
 		return n.Host().Meta().UseTopics(testcluster.Context(t), []string{chiefofstate.Topic}) == nil
 	})

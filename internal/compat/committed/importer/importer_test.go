@@ -69,8 +69,7 @@ func (f *fixture) startTarget() {
 		s, err := committed.New(committed.Options{Settings: settings, Logger: slog.New(slog.DiscardHandler)})
 		must(f.t, err)
 		s.Env = func(string) (string, bool) { return "", false }
-		s.Memory, s.RequireFeatureLevel = p.Memory.Requests, p.RequireFeatureLevel
-		s.KeepsRollback = p.KeepsRollback
+		s.Memory = p.Memory.Requests
 		s.AwaitStreamed = p.AwaitStreamed
 		return s
 	})

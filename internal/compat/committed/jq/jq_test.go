@@ -43,9 +43,6 @@ func TestRun(t *testing.T) {
 		{`def f($a): a; f(.)`, `1`, `1`},
 		{`@base64d`, `"YQ==x"`, `"a"`},
 	} {
-		if want := strings.Contains(c.input+c.want, "86400"); UsesDates(c.program) != want {
-			t.Errorf("UsesDates(%s) is not %t", c.program, want)
-		}
 		out, err := r.Run(t.Context(), c.program, []byte(c.input))
 		if f, is := errors.AsType[*Failure](err); is {
 			out, err = []byte(f.Error()), nil

@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/itchyny/gojq"
-
-	"github.com/gesta-db/gesta/internal/base/lazy"
 )
 
 // The exit codes of a worker whose program has exceeded a limit.
@@ -120,11 +118,6 @@ func evaluate(q request, compiled map[string]*gojq.Code) (r response) {
 var impure = []string{
 	"now", "env", "$ENV", "input", "inputs", "input_line_number", "input_filename", "modulemeta",
 }
-
-var dateFunction = lazy.Regexp(`(^|[^\w.$"])((gm|local|mk|strf|strflocal|strp)time|(to|from)date(iso8601)?)\s*([^\w\s:]|\s\w|$)`)
-
-// UsesDates reports whether a program may call a date function, which earlier releases reject.
-func UsesDates(program string) bool { return dateFunction().MatchString(program) }
 
 func compile(program string) (*gojq.Code, error) {
 	query, err := gojq.Parse(program)
