@@ -74,9 +74,6 @@ func (o *Options) config() (node.Config, error) {
 	if o.HTTP != "" {
 		c.HTTP = o.HTTP
 	}
-	if err := node.CheckAliases(o.Settings); err != nil {
-		return c, err
-	}
 	for name, value := range o.Settings {
 		f, ok := node.FieldOf(name)
 		if !ok {

@@ -106,7 +106,7 @@ func (c *testCluster) drainAndStop(name string) {
 func (c *testCluster) forceRecovery(name string) {
 	c.t.Helper()
 	out, err := exec.Command(testbin.Gesta(c.t), "recover", filepath.Join(c.nodes[name].dir, "data"),
-		"--accept-loss-of-acknowledged-events", "--although-other-nodes-answer").CombinedOutput()
+		"--accept-loss-of-acknowledged-events", "--allow-reachable-nodes").CombinedOutput()
 	if err != nil {
 		c.t.Fatalf("recover %s: %v\n%s", name, err, out)
 	}

@@ -191,7 +191,7 @@ func newParser(a *command.App) (*kong.Kong, error) { return newParserFor(a, "") 
 func newParserFor(a *command.App, first string) (*kong.Kong, error) {
 	return kong.New(grammarOf(first),
 		kong.Name("gesta"), kong.Description(description), groups, durations, kong.Writers(a.Out, a.Err),
-		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases), kong.PostBuild(groupSubcommands),
+		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(groupSubcommands),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 
@@ -213,9 +213,6 @@ func dispatch(a *command.App, args []string, nodeOptions []node.Option) error {
 		return usageError(err)
 	}
 	if err := checkFlagValues(a, parsed); err != nil {
-		return err
-	}
-	if err := resolveFlagAliases(parsed); err != nil {
 		return err
 	}
 	if server, ok := runnerOf(selected(parsed)).(serverRunner); ok {

@@ -174,7 +174,7 @@ func runsServer(n *kong.Node) bool {
 
 // isSetting reports whether f is the flag of a server setting.
 func isSetting(f *kong.Flag) bool {
-	return slices.ContainsFunc(node.AcceptedFields(), func(s node.Field) bool { return s.Flag() == f.Name })
+	return slices.ContainsFunc(node.Fields(), func(s node.Field) bool { return s.Flag() == f.Name })
 }
 
 // commonFlagsOf returns the common flags that a command accepts.

@@ -186,7 +186,7 @@ func (d *Dir) checkAllShardsPresent() error {
 		return nil
 	}
 	return errs.New(errs.Conflict, "%s has no replica of %s, or only a stale one from before the shard was moved. Recover from a node that has all shards, or first export the missing data from the other nodes. To continue with stale or empty shards, run gesta recover with --allow-missing-shards", d.dir, strings.Join(missing, " and ")).
-		With("field", "although-shards-are-missing")
+		With("field", "allow-missing-shards")
 }
 
 // checkTokenPolicy returns an error if the directory contains tokens and the operator has not chosen to keep or drop

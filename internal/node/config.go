@@ -63,7 +63,6 @@ func DefaultConfig() Config {
 // Field describes one setting.
 type Field struct {
 	Name    string // key in the file, with dots for nesting: "limits.event_bytes"
-	Former  string // the name before a rename, still accepted as an alias; may be empty
 	Kind    Kind
 	Default string
 	Help    string // description, without a final period

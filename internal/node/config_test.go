@@ -119,7 +119,7 @@ func TestBadFiles(t *testing.T) {
 		"unknown in group": {"limits:\n  event_byte: 5\n", `:2: unknown setting "limits.event_byte"; did you mean limits.event_bytes?`},
 		"nothing near":     {"colour: red\n", `:1: unknown setting "colour"`},
 		"value":            {"\ndrain_timeout: soon\n", `:2: drain_timeout: "soon" is not a duration such as 15s`},
-		"size":             {"disk_floor: 12parsecs\n", `:1: disk_floor: "12parsecs" is not a size`},
+		"size":             {"min_free_disk: 12parsecs\n", `:1: min_free_disk: "12parsecs" is not a size`},
 		"twice":            {"data: a\ndata: b\n", ":2: duplicate setting data (first set on line 1)"},
 		"list":             {"data: [a, b]\n", ":1: data must be a single value (path)"},
 		"not a mapping":    {"- a\n", ":1: the file must be a mapping"},
@@ -241,7 +241,7 @@ func TestLoggedSettingsOmitSecrets(t *testing.T) {
 	c.Limits.EventBytes = 4096
 	var out bytes.Buffer
 	c.logSettings(slog.New(slog.NewTextHandler(&out, nil)))
-	for _, want := range []string{"data=./gesta-data", "grpc=127.0.0.1:7070", "disk_floor=256MiB", "limits.event_bytes=4KiB", "limits_at_default="} {
+	for _, want := range []string{"data=./gesta-data", "grpc=127.0.0.1:7070", "min_free_disk=256MiB", "limits.event_bytes=4KiB", "limits_at_default="} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %s in %s", want, out.String())
 		}

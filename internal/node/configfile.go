@@ -48,7 +48,7 @@ func (c *Config) readFile(path string) error {
 
 // readYAML reads settings from text, which may contain at most one non-empty YAML document.
 func (c *Config) readYAML(path string, text []byte) error {
-	r := fileReader{config: c, path: path, seen: map[string]int{}, values: map[string]string{}}
+	r := fileReader{config: c, path: path, seen: map[string]int{}}
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	for first := 0; ; {
 		var doc yaml.Node
@@ -76,8 +76,7 @@ func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!
 type fileReader struct {
 	config *Config
 	path   string
-	seen   map[string]int    // setting → line
-	values map[string]string // setting → value
+	seen   map[string]int // setting → line
 }
 
 func (r *fileReader) errorAt(line int, format string, args ...any) error {
@@ -123,10 +122,6 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	}
 	if err := f.setFromInput(r.config, text); err != nil {
 		return r.errorAt(value.Line, "%s: %w", name, err)
-	}
-	r.values[name] = text
-	if err := CheckAliases(r.values); err != nil {
-		return r.errorAt(key.Line, "%w", err)
 	}
 	return nil
 }

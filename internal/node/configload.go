@@ -28,9 +28,17 @@ var otherEnv = []string{
 	"GESTA_TLS_CA", "GESTA_TOKEN", "GESTA_TOKEN_FILE",
 }
 
+// renamedEnv maps the former names of variables to the current ones. They are refused, because an unknown variable only
+// causes a warning: a node with GESTA_DISK_FLOOR=50GiB would start, and fill its disk up to the last 256 MiB.
+var renamedEnv = map[string]string{
+	"GESTA_DISK_FLOOR":          "GESTA_MIN_FREE_DISK",
+	"GESTA_DOOR_CALLER":         "GESTA_COMPAT_SUBJECT",
+	"GESTA_HTTP_ANSWER_TIMEOUT": "GESTA_HTTP_WRITE_TIMEOUT",
+}
+
 // LoadConfig merges the sources over the defaults and validates the result. It rejects unknown keys and flags, and
-// misspelled variables, with an invalid error that gives the location (file and line, or name) and suggests a similar
-// name. Other unknown variables are ignored, and the node logs a warning for each.
+// misspelled or renamed variables, with an invalid error that gives the location (file and line, or name) and suggests
+// another name. Other unknown variables are ignored, and the node logs a warning for each.
 func LoadConfig(s Sources) (Config, error) {
 	c := DefaultConfig()
 	for name, value := range s.Defaults {
@@ -54,14 +62,17 @@ func LoadConfig(s Sources) (Config, error) {
 }
 
 func (c *Config) readEnv(environ []string) error {
-	byEnv, values := map[string]Field{}, map[string]string{}
-	for _, f := range AcceptedFields() {
+	byEnv := map[string]Field{}
+	for _, f := range Fields() {
 		byEnv[f.Env()] = f
 	}
 	for _, pair := range environ {
 		name, value, _ := strings.Cut(pair, "=")
 		if !strings.HasPrefix(name, "GESTA_") || slices.Contains(otherEnv, name) || strings.HasPrefix(name, secretEnv) {
 			continue
+		}
+		if current, isRenamed := renamedEnv[name]; isRenamed {
+			return errs.New(errs.Invalid, "environment variable %s was renamed; set %s instead", name, current).With("field", name)
 		}
 		f, ok := byEnv[name]
 		if !ok && serviceLink.MatchString(pair) {
@@ -76,14 +87,13 @@ func (c *Config) readEnv(environ []string) error {
 		}
 		if strings.Contains(value, " # ") && !userinput.PathExists(value) {
 			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
-				"move the comment to its own line", name, value).With("field", f.stableName())
+				"move the comment to its own line", name, value).With("field", f.Name)
 		}
-		values[name] = f.plain(value)
-		if err := f.setFromInput(c, values[name]); err != nil {
-			return errs.New(errs.Invalid, "environment variable %s: %w", name, err).With("field", f.stableName())
+		if err := f.setFromInput(c, f.plain(value)); err != nil {
+			return errs.New(errs.Invalid, "environment variable %s: %w", name, err).With("field", f.Name)
 		}
 	}
-	return checkAliases(values, "", Field.Env)
+	return nil
 }
 
 // misspelledEnv returns the setting's variable that an unknown variable was probably meant to be, or "" if there is
@@ -117,7 +127,7 @@ var serviceLink = regexp.MustCompile(
 	`^\w+_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)=|^\w+_PORT=\w+://`)
 
 func (c *Config) readFlags(flags map[string]string) error {
-	fields := AcceptedFields()
+	fields := Fields()
 	for name, value := range flags {
 		i := slices.IndexFunc(fields, func(f Field) bool { return f.Flag() == name })
 		if i < 0 {
@@ -125,8 +135,8 @@ func (c *Config) readFlags(flags map[string]string) error {
 		}
 		f := fields[i]
 		if err := f.setFromInput(c, value); err != nil {
-			return errs.New(errs.Invalid, "--%s: %w", name, err).With("field", f.stableName())
+			return errs.New(errs.Invalid, "--%s: %w", name, err).With("field", f.Name)
 		}
 	}
-	return checkAliases(flags, "--", Field.Flag)
+	return nil
 }

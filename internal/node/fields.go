@@ -15,9 +15,9 @@ func Fields() []Field {
 	return append(serverFields(), limitFields()...)
 }
 
-// FieldOf returns the setting with the given name, or former name, in the configuration file.
+// FieldOf returns the setting with the given name in the configuration file.
 func FieldOf(name string) (Field, bool) {
-	for _, f := range AcceptedFields() {
+	for _, f := range Fields() {
 		if f.Name == name {
 			return f, true
 		}
@@ -55,7 +55,7 @@ func serverFields() []Field {
 		duration(Field{Name: "drain_timeout", Default: "15s", Range: "0s to 1h", Help: "maximum time that a graceful shutdown waits for in-flight requests before canceling them",
 			Reason: "longer than the 10 s request timeout, and shorter than the 30 s after which most supervisors kill a process"},
 			func(c *Config) *time.Duration { return &c.DrainTimeout }),
-		size(Field{Name: "min_free_disk", Former: "disk_floor", Default: "256MiB", Range: "at least 64MiB", Help: "minimum free disk space on the data volume. Below it, appends fail with no_space",
+		size(Field{Name: "min_free_disk", Default: "256MiB", Range: "at least 64MiB", Help: "minimum free disk space on the data volume. Below it, appends fail with no_space",
 			Reason: "free space is checked twice per second; at 200 MiB/s, the default leaves room for the writes between two checks, the next segment and a clean shutdown. A percentage would waste gigabytes on a large disk"},
 			func(c *Config) *int64 { return &c.MinFreeDisk }),
 		text(Field{Name: "compress_after", Kind: Text, Default: compressAuto, Range: "auto, never, or a duration such as 12h or 30d",
@@ -92,7 +92,7 @@ func serverFields() []Field {
 			func(c *Config) *string { return &c.InitialAccess }),
 		text(Field{Name: "admin_token_file", Kind: Path, Help: "file that contains a permanent admin token for this node, for automation. The file is reread on each use. Unlike this token, the one that the node generates in admin.token in its data directory changes at every start"},
 			func(c *Config) *string { return &c.AdminTokenFile }),
-		text(Field{Name: "compat_subject", Former: "door_caller", Kind: Text, Range: "an access control subject, such as token:shop", Help: "subject assigned to unauthenticated clients of the compatibility listeners (gesta as) when access control is enabled, since these clients may be unable to send credentials. Anyone who can reach such a listener gets this subject's permissions"},
+		text(Field{Name: "compat_subject", Kind: Text, Range: "an access control subject, such as token:shop", Help: "subject assigned to unauthenticated clients of the compatibility listeners (gesta as) when access control is enabled, since these clients may be unable to send credentials. Anyone who can reach such a listener gets this subject's permissions"},
 			func(c *Config) *string { return &c.CompatSubject }),
 		text(Field{Name: "secrets", Kind: Path, Help: "directory of the secrets that resources reference, with one file per secret, named after it. A secret that is not found there is read from the environment variable GESTA_SECRET_<NAME>, where <NAME> is its name in uppercase, with hyphens replaced by underscores"},
 			func(c *Config) *string { return &c.Secrets }),

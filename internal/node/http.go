@@ -87,15 +87,13 @@ func httpTimeouts() []Field {
 	one := func(name string, fallback time.Duration, help, reason string, at func(*Config) *time.Duration) Field {
 		return duration(Field{Name: name, Default: fallback.String(), Range: httpTimeoutRange, Help: help, Reason: reason}, at)
 	}
-	write := one("http_write_timeout", d.WriteTimeout, "timeout for producing and writing an HTTP response. For a streaming response, it applies to each chunk",
-		"an append can wait up to 10 s for its result", func(c *Config) *time.Duration { return &c.Web.WriteTimeout })
-	write.Former = "http_answer_timeout"
 	return []Field{
 		one("http_header_timeout", d.HeaderTimeout, "timeout for reading the headers of an HTTP request", "",
 			func(c *Config) *time.Duration { return &c.Web.HeaderTimeout }),
 		one("http_body_timeout", d.ReadTimeout, "timeout for reading the body of an HTTP request", "",
 			func(c *Config) *time.Duration { return &c.Web.BodyTimeout }),
-		write,
+		one("http_write_timeout", d.WriteTimeout, "timeout for producing and writing an HTTP response. For a streaming response, it applies to each chunk",
+			"an append can wait up to 10 s for its result", func(c *Config) *time.Duration { return &c.Web.WriteTimeout }),
 		one("http_idle_timeout", d.IdleTimeout, "timeout for idle HTTP keep-alive connections", "",
 			func(c *Config) *time.Duration { return &c.Web.IdleTimeout }),
 		one("http_heartbeat", d.Heartbeat, "interval between heartbeats on an idle server-sent events stream",

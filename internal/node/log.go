@@ -38,9 +38,6 @@ func (c *Config) logSettings(log *slog.Logger) {
 			continue
 		}
 		attrs = append(attrs, f.Name, f.Effective(c))
-		if f.Former != "" { // log parsers may still look for the former name
-			attrs = append(attrs, f.Former, f.Effective(c))
-		}
 	}
 	log.Info("settings", append(attrs, "limits_at_default", unchanged)...)
 }

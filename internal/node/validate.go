@@ -34,11 +34,11 @@ func (c *Config) Validate() error {
 // invalidSetting returns the error for a bad setting. The message includes both the setting's name and its flag, so
 // that users can find it wherever they set it.
 func invalidSetting(name, format string, args ...any) error {
-	where, field := name, name
+	where := name
 	if f, ok := FieldOf(name); ok { // addresses of extra servers may have no setting
-		where, field = name+" (--"+f.Flag()+")", f.stableName()
+		where += " (--" + f.Flag() + ")"
 	}
-	return errs.New(errs.Invalid, where+" "+format, args...).With("field", field)
+	return errs.New(errs.Invalid, where+" "+format, args...).With("field", name)
 }
 
 func (c *Config) checkPaths() error {

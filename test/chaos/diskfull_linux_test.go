@@ -23,7 +23,7 @@ const (
 // TestFullDisk fills the leader's volume and then all volumes, freeing the space after each step.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	c := prepareCluster(t, clusterConfig{flags: []string{"--disk-floor", "64MiB"}})
+	c := prepareCluster(t, clusterConfig{flags: []string{"--min-free-disk", "64MiB"}})
 	for _, n := range c.nodes {
 		if out, err := n.commandInNamespaces("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", volume), "none", n.data).CombinedOutput(); err != nil {
 			t.Skipf("SKIPPED: no tmpfs can be mounted: %v: %s", err, out)

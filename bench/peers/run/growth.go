@@ -66,7 +66,7 @@ type growOutput struct {
 }
 
 func (g *growthBench) append(ctx context.Context, s *gesta.Server, events uint64, maxDuration time.Duration) (f growOutput, err error) {
-	return f, g.runBench(ctx, s.GRPC, &f, "grow", "--events", strconv.FormatUint(events, 10), "--streams", strconv.Itoa(g.growStreams), "--at-most", maxDuration.String())
+	return f, g.runBench(ctx, s.GRPC, &f, "grow", "--events", strconv.FormatUint(events, 10), "--streams", strconv.Itoa(g.growStreams), "--max-duration", maxDuration.String())
 }
 
 func (g *growthBench) grow(ctx context.Context) error {

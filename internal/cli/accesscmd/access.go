@@ -20,10 +20,6 @@ type AccessCmd struct {
 	Check   accessCheckCmd   `cmd:"" name:"check" help:"Check whether a subject has a permission, and show the rule that grants it."`
 	Block   accessBlockCmd   `cmd:"" name:"block" help:"Block a subject immediately, overriding all rules. Has no effect on requests in permissive mode."`
 	Unblock accessUnblockCmd `cmd:"" name:"unblock" help:"Unblock a subject."`
-
-	// The former names of enable and disable. Kong would show its own command aliases in the help.
-	Close accessEnableCmd  `cmd:"" name:"close" hidden:"" help:"Former name of gesta access enable."`
-	Open  accessDisableCmd `cmd:"" name:"open" hidden:"" help:"Former name of gesta access disable."`
 }
 
 // sinceFlag selects how far back to look for denied requests.

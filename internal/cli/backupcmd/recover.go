@@ -12,10 +12,10 @@ import (
 type RecoverCmd struct {
 	Dir                 string `arg:"" name:"dir" help:"Data directory of a stopped node, or a copy of one."`
 	Accept              bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
-	AllowReachableNodes bool   `name:"allow-reachable-nodes" former:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
+	AllowReachableNodes bool   `name:"allow-reachable-nodes" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
 	Keep                bool   `name:"keep-tokens" xor:"tokens" help:"Keep the authentication tokens stored in the directory valid, including any that were revoked after the directory was copied. If the directory contains tokens, either this flag or --drop-tokens is required."`
 	Drop                bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all authentication tokens stored in the directory."`
-	AllowMissingShards  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. A shard with a stale replica continues from that data, and a shard without a replica starts empty."`
+	AllowMissingShards  bool   `name:"allow-missing-shards" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. A shard with a stale replica continues from that data, and a shard without a replica starts empty."`
 }
 
 // Help returns the detailed help for gesta recover.

@@ -40,7 +40,7 @@ func (c *ConsumeConfig) setDefaults() error {
 	c.Consumers, c.InFlight, c.Streams = orDefault(c.Consumers, 8), orDefault(c.InFlight, 32), orDefault(c.Streams, 20_000)
 	c.Size, c.Singles = orDefault(c.Size, 256), orDefault(c.Singles, 500)
 	for name, v := range map[string]int{
-		"consumers": c.Consumers, "in-hand": c.InFlight, "streams": c.Streams, "size": c.Size, "singles": c.Singles,
+		"consumers": c.Consumers, "in-flight": c.InFlight, "streams": c.Streams, "size": c.Size, "singles": c.Singles,
 	} {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)

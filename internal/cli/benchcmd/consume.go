@@ -13,7 +13,7 @@ type benchConsumeCmd struct {
 	command.OutputFlag `embed:""`
 
 	Consumers int `name:"consumers" placeholder:"N" help:"Number of consumers, one connection each (default 8)."`
-	InFlight  int `name:"in-flight" former:"in-hand" placeholder:"N" help:"Maximum number of events that each consumer processes concurrently (default 32)."`
+	InFlight  int `name:"in-flight" placeholder:"N" help:"Maximum number of events that each consumer processes concurrently (default 32)."`
 	Streams   int `name:"streams" placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
 	Size      int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
 	Singles   int `name:"singles" placeholder:"N" help:"Number of events to append one at a time to measure delivery latency (default 500)."`

@@ -18,7 +18,7 @@ type benchGrowCmd struct {
 	Streams     int           `name:"streams" placeholder:"N" help:"Number of streams to write to; later runs reuse them (default 2,000,000)."`
 	Concurrency int           `name:"concurrency" placeholder:"N" help:"Number of concurrent writers; each waits for its acknowledgment (default 256)."`
 	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	AtMost      time.Duration `name:"max-duration" former:"at-most" placeholder:"DURATION" help:"Stop after this duration, even if not all events have been written."`
+	AtMost      time.Duration `name:"max-duration" placeholder:"DURATION" help:"Stop after this duration, even if not all events have been written."`
 }
 
 type benchFilterCmd struct {

@@ -31,7 +31,7 @@ type ImportJournalCmd struct {
 	DBSchema  string   `name:"db-schema" placeholder:"NAME" help:"Database schema that contains the journal tables (COS_DB_SCHEMA; default public)."`
 	DBUser    string   `name:"db-user" placeholder:"NAME" help:"Database user (COS_DB_USER; default postgres). Set the password in COS_DB_PASSWORD."`
 	NumShards string   `name:"num-shards" placeholder:"N" help:"Value of COS_NUM_SHARDS that the server will use after the migration: the number of entity partitions that each read side processes in parallel. Unrelated to Gesta's shards (default 9)."`
-	Exclude   []string `name:"exclude" former:"leave-out" placeholder:"ENTITY" sep:"none" help:"ID of an entity to exclude from the import. Repeatable."`
+	Exclude   []string `name:"exclude" placeholder:"ENTITY" sep:"none" help:"ID of an entity to exclude from the import. Repeatable."`
 	IsStopped bool     `name:"is-stopped" help:"Confirm that Chief of State is stopped, even though the database has sessions that appear to belong to it."`
 	DryRun    bool     `name:"dry-run" help:"Read the journal and report what would be imported, without writing anything."`
 }

@@ -49,7 +49,7 @@ immediately.`
 // SettingFlags builds a struct with one flag for each server setting, using the names, defaults and help from package
 // node. The help shows the values in defaults, which is keyed by setting name, instead of the built-in defaults.
 func SettingFlags(defaults map[string]string) kong.Plugins {
-	settings := node.AcceptedFields()
+	settings := node.Fields()
 	fields := make([]reflect.StructField, len(settings))
 	for i, s := range settings {
 		s.Default = cmp.Or(defaults[s.Name], s.Default)
@@ -68,9 +68,6 @@ func flagField(i int, s node.Field) reflect.StructField {
 	tag := `name:"` + s.Flag() + `" help:"` + tagText(sentence(s.Help+valuesText(s)+defaultText(s))) + `" placeholder:"` + tagText(strings.ToUpper(string(s.Kind))) + `"`
 	if strings.HasPrefix(s.Name, "limits.") {
 		tag += ` group:"limits"`
-	}
-	if s.IsAlias() {
-		tag += ` hidden:""`
 	}
 	return reflect.StructField{Name: "F" + display.Number(uint64(i)), Type: kind, Tag: reflect.StructTag(tag)}
 }
@@ -107,7 +104,7 @@ func tagText(s string) string {
 func (c *ServeCmd) ExplicitFlags() map[string]string {
 	flags := map[string]string{}
 	v := reflect.ValueOf(c.Plugins[0]).Elem()
-	for i, s := range node.AcceptedFields() {
+	for i, s := range node.Fields() {
 		switch p := v.Field(i).Interface().(type) {
 		case *string:
 			if p != nil {
