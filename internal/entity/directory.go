@@ -34,7 +34,7 @@ var noFleet = &fleet{}
 func newDirectory(origin string) *directory {
 	d := &directory{}
 	d.current.Store(&fleets{byKind: map[string]*fleet{}, departed: map[uint64]time.Time{}, changed: make(chan struct{})})
-	d.report.Store(&Report{Origin: origin, AcceptsTickets: true, HasTypes: true, UsesCommandVersions: true})
+	d.report.Store(&Report{Origin: origin, HasTypes: true})
 	return d
 }
 
@@ -54,9 +54,7 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 		f.add(b.process, b.profile)
 	}
 	for _, peer := range d.peers {
-		f.HasLegacyNodes = f.HasLegacyNodes || peer.Legacy
 		f.confinesTypes = f.confinesTypes || peer.lacksTypes()
-		f.someIgnoreCommandVersions = f.someIgnoreCommandVersions || peer.ignoresCommandVersions()
 		peer.addProcesses(f, k.name)
 	}
 	if len(f.processes) == 0 {
@@ -69,9 +67,7 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 func (d *directory) update(k *kind, migrations func() Migrations, now time.Time) (attached bool) {
 	old := k.fleet
 	f := d.collect(k, migrations)
-	hasSameNodes := f.HasLegacyNodes == old.HasLegacyNodes && f.confinesTypes == old.confinesTypes &&
-		f.someIgnoreCommandVersions == old.someIgnoreCommandVersions
-	if slices.Equal(f.processes, old.processes) && hasSameNodes {
+	if slices.Equal(f.processes, old.processes) && f.confinesTypes == old.confinesTypes {
 		return false
 	}
 	lastAttach := old.LastAttach
@@ -94,8 +90,7 @@ func (d *directory) update(k *kind, migrations func() Migrations, now time.Time)
 			next.byKind[k.name] = f
 		}
 		for _, p := range old.profiles {
-			// A node of release 0.5 recognizes a typed build only by this entry, even while it has other processes.
-			if !f.hasProfile(p.ID) || p.UntypedID != 0 {
+			if !f.hasProfile(p.ID) {
 				next.departed[p.untypedID()] = now
 			}
 		}

@@ -28,8 +28,6 @@ type fleet struct {
 	// confinesTypes is set while the report of some node lacks types. Nodes could then disagree about the best build
 	// forever, so types only choose among the handlers of one node.
 	confinesTypes bool
-	// someIgnoreCommandVersions is set while the report of some node lacks UsesCommandVersions.
-	someIgnoreCommandVersions bool
 
 	compareOnce sync.Once
 	compared    []string // the result of valueLimits
@@ -41,11 +39,11 @@ type process struct {
 	Name    string `json:"name"`
 	Build   string `json:"build"`
 	Profile uint64 `json:"profile"`
-	// Service is empty if its node runs release 0.5 or earlier.
+	// Service is empty if the process is assumed.
 	Service string `json:"service,omitempty"`
 	// Unreadable describes the stored events that the build cannot read.
 	Unreadable string `json:"unreadable,omitempty"`
-	// States describes the encoding of its states. It is empty if its node runs release 0.5 or earlier.
+	// States describes the encoding of its states. It is empty if the process is assumed.
 	States string `json:"states,omitempty"`
 	// Converts is set if it reads the snapshots of other state versions.
 	Converts bool `json:"converts,omitempty"`
@@ -55,7 +53,8 @@ type process struct {
 	Seed uint64 `json:"seed,omitempty"`
 
 	node uint64
-	// assumed is set if it stands for the handlers of a node without a Report. Only its state version is known.
+	// assumed is set if it stands for the handlers of a node whose Report has not arrived.
+	// Only its state version is known.
 	assumed bool
 }
 
@@ -75,13 +74,9 @@ type Deployment struct {
 	FoldID uint64
 	// IsCheckingFold is set until a FoldChecker has determined the FoldID of a new handler.
 	IsCheckingFold bool
-	// HasLegacyNodes is set while a member runs a release that does not route by profile.
-	HasLegacyNodes bool
 	// HasProtobufStates is set if a build describes its state, or if messages are registered for the kind, with or
 	// without a build.
 	HasProtobufStates bool
-	// HasUnmarkedStates is set while a build's node may convert states without the marks of package int64mark.
-	HasUnmarkedStates bool
 }
 
 // add adds a process with its profile to a fleet that is being built.
@@ -89,7 +84,6 @@ func (f *fleet) add(proc process, p *profile) {
 	f.processes = append(f.processes, proc)
 	f.hasSecondaries = f.hasSecondaries || proc.Primary != 0
 	f.HasProtobufStates = f.HasProtobufStates || proc.States == describedStates
-	f.HasUnmarkedStates = f.HasUnmarkedStates || proc.States == ""
 	if f.hasProfile(p.ID) {
 		return
 	}
@@ -158,7 +152,7 @@ func (f *fleet) builds() (names []string) {
 
 // leavesNoChoice reports whether no node can serve a call better than the entity's default owner.
 func (f *fleet) leavesNoChoice(owner uint64) bool {
-	return len(f.profiles) == 0 || (len(f.profiles) == 1 && !f.HasLegacyNodes && f.hasNode(owner))
+	return len(f.profiles) == 0 || (len(f.profiles) == 1 && f.hasNode(owner))
 }
 
 // rank orders the candidates for a call. Its fields are in order of importance, and lower values are better.
@@ -217,23 +211,6 @@ func (f *fleet) totalLoss(p *profile, calls []*Call) (total loss) {
 		}
 	}
 	return total
-}
-
-// visibleTo returns the part of the fleet that can serve a call. A node of an earlier release would send a declined
-// call to the same node again, so a forwarded call is confined to this node's handlers while there is such a member.
-func (f *fleet) visibleTo(call *Call) *fleet {
-	if !f.HasLegacyNodes || !call.Forwarded {
-		return f
-	}
-	local := &fleet{migrations: f.migrations}
-	for _, p := range f.profiles {
-		for _, proc := range f.processes {
-			if proc.node == localNode && proc.Profile == p.ID {
-				local.add(proc, p)
-			}
-		}
-	}
-	return local
 }
 
 // mayWriteUnreadable reports whether any build declares an event version that reader cannot load.

@@ -80,15 +80,10 @@ func errTicket(reason string) error {
 	return errs.New(errs.Invalid, "the handler's ticket is not valid: %s", reason).With("field", "ticket")
 }
 
-// reconcileSecondaries sends the invitations that are due. A node of release 0.5 or earlier would choose other owners,
-// so while there is one, it drains this node's secondary attachments instead.
+// reconcileSecondaries sends the invitations that are due.
 func (p *handlerPool) reconcileSecondaries() {
-	mixed := slices.ContainsFunc(p.directory.peers, Peer.predatesInvitations)
 	for _, a := range p.attachments {
-		switch {
-		case mixed && a.isSecondary():
-			p.Drain(a, "a node of an earlier release has joined")
-		case !mixed && a.invitations != nil && !a.draining:
+		if a.invitations != nil && !a.draining {
 			p.invite(a)
 		}
 	}

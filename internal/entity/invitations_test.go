@@ -17,7 +17,6 @@ type replicas struct {
 	t      *testing.T
 	nodes  []*harness
 	leader uint64
-	old    *harness // reports like a node of release 0.5; may be nil
 }
 
 type replicaShards struct {
@@ -56,7 +55,6 @@ func (r *replicas) exchange() {
 		for i, from := range r.nodes {
 			if from != to {
 				report := transmitReport(r.t, from.core, to.core)
-				report.AcceptsTickets = report.AcceptsTickets && from != r.old
 				peers = append(peers, Peer{Node: uint64(i + 1), Name: fmt.Sprint(i), Address: "address", Report: report})
 			}
 		}
@@ -248,22 +246,6 @@ func TestInvalidTickets(t *testing.T) {
 	r.nodes[0].core.Detach(p[0], "test")
 	r.exchange()
 	refuses("a primary that has left", 2, valid)
-}
-
-func TestEarlierReleaseEndsSecondaries(t *testing.T) {
-	r := newReplicas(t)
-	p := r.start(0, 1)
-	r.old = r.nodes[2]
-	r.nodes[0].invitations = nil
-	r.wait(time.Second)
-	if p[0].draining || !p[1].draining || len(r.nodes[0].invitations) > 0 {
-		t.Fatalf("draining: %t and %t; invitations: %v", p[0].draining, p[1].draining, r.nodes[0].invitations)
-	}
-	r.old = nil
-	r.wait(TickInterval)
-	if len(r.nodes[0].invitations) != 2 {
-		t.Fatalf("after the upgrade, the invitations are %v", r.nodes[0].invitations)
-	}
 }
 
 func TestUnresponsiveSecondaryIsListed(t *testing.T) {

@@ -27,7 +27,7 @@ type Descriptors interface {
 	HasMessages(topic string) bool
 }
 
-// The values of process.States.
+// The values of process.States. Neither is empty, or release 0.7 would assume that the node lacks package int64mark.
 const (
 	describedStates = "described" // the handler has sent the descriptors of its state
 	otherStates     = "other"

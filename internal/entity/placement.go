@@ -26,12 +26,12 @@ type placement struct {
 // one that it may keep. choose returns an error if no build fits, or with ReasonMoved if one on another node fits
 // better. It returns neither a handler nor an error if the call must wait because this node has no handler.
 func (k *kind) choose(hash uint64, n requirements, current *binding) (placement, error) {
-	f := k.fleet.visibleTo(n.call)
+	f := k.fleet
 	if current != nil {
 		lost := f.loss(current.profile, n)
 		isIdeal := lost == 0 && !current.attachment.unresponsive && !n.call.prefersOtherVersion(current.profile)
 		if isIdeal || (len(f.profiles) == 1 && lost != lossUnfit) {
-			return placement{current, lost, k.fleet}, nil
+			return placement{current, lost, f}, nil
 		}
 	}
 	var best *binding
@@ -53,7 +53,7 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 			}
 		}
 	}
-	if bestRank.otherVersion && f.agreesOnVersion(n.call) && minLossInVersion.equals(least, f.confinesTypes) {
+	if bestRank.otherVersion && minLossInVersion.equals(least, f.confinesTypes) {
 		// The last local handler of that version may have left since the call was routed.
 		if owner := f.route(localNode, n.call); owner != nil && owner.node != localNode {
 			return placement{}, errMoved(n)
@@ -61,7 +61,7 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 	}
 	switch {
 	case best != nil && bestRank.loss.equals(least, f.confinesTypes || n.staysLocal):
-		return placement{best, bestRank.loss, k.fleet}, nil
+		return placement{best, bestRank.loss, f}, nil
 	case least == lossUnfit && (len(f.processes) > 0 || n.call.isExactRead()):
 		return placement{}, f.errUnfit(n)
 	case len(k.bindings) == 0:

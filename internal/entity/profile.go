@@ -30,7 +30,7 @@ type profile struct {
 	Types        *declared.Kind `json:"types,omitempty"`
 	CommandTypes uint64         `json:"command_types,omitempty"`
 	StoredTypes  uint64         `json:"stored_types,omitempty"`
-	// UntypedID is the ID that release 0.5 computes for the build, if that differs.
+	// UntypedID is the ID that the profile would have without Started and its types, if that differs.
 	UntypedID uint64 `json:"untyped_id,omitempty"`
 
 	typeBytes int // the approximate size of Types in a Report; set only on the build's own node
@@ -62,7 +62,7 @@ func newProfile(k *KindConfig) *profile {
 	return p
 }
 
-// addTypes adds the parts of a declaration that release 0.5 lacks, and updates the ID.
+// addTypes adds Started and the types of a declaration, and updates the ID.
 func (p *profile) addTypes(k *KindConfig) {
 	p.Started = k.Started
 	if k.Types.IsTyped() {
@@ -77,7 +77,7 @@ func (p *profile) addTypes(k *KindConfig) {
 	p.ID = hashOf(fmt.Sprint(p.UntypedID, p.Started, p.CommandTypes, p.StoredTypes))
 }
 
-// untypedID returns an ID that does not depend on the release of the build's node.
+// untypedID returns the ID under which all nodes, including those of release 0.7, record the build's departure.
 func (p *profile) untypedID() uint64 { return cmp.Or(p.UntypedID, p.ID) }
 
 // supports reports whether the build accepts a command. The empty name, a state query, is always supported.

@@ -25,11 +25,11 @@ type Report struct {
 	Crashes     []sharedCrash        `json:"crashes,omitempty"`
 	// Unresponsive lists the processes that do not answer this node, by the ID of their primary attachment.
 	Unresponsive []uint64 `json:"unresponsive,omitempty"`
-	// AcceptsTickets is set by every release that has secondary attachments.
-	AcceptsTickets bool `json:"accepts_tickets,omitempty"`
-	// HasTypes is set unless the release predates declared types, or those of the profiles were too large to include.
+	// HasTypes is set unless the types of the profiles were too large to include.
 	HasTypes bool `json:"has_types,omitempty"`
-	// UsesCommandVersions is set by every release that routes a command by its state version even if it returns no state.
+	// AcceptsTickets and UsesCommandVersions are always set, and only release 0.7 reads them. Without the first, such a
+	// node would drain its secondary attachments. Without the second, it would route commands differently.
+	AcceptsTickets      bool `json:"accepts_tickets,omitempty"`
 	UsesCommandVersions bool `json:"uses_command_versions,omitempty"`
 }
 
@@ -64,8 +64,7 @@ func (r *Report) Localize(now time.Time) {
 
 // Peer is what this node knows about the handlers of another live node.
 type Peer struct {
-	Node   uint64 // its replica ID
-	Legacy bool   // it runs a release that has no reports
+	Node uint64 // its replica ID
 	// Name is its node ID, and Address its advertised gRPC address.
 	Name, Address string
 	// Report is its latest report. While that is nil, StateVersions has the state version of each kind that it serves.
@@ -73,18 +72,8 @@ type Peer struct {
 	StateVersions map[string]uint32
 }
 
-// predatesInvitations reports whether the peer is known to run a release without secondary attachments.
-func (p Peer) predatesInvitations() bool {
-	return p.Legacy || (p.Report != nil && !p.Report.AcceptsTickets)
-}
-
 // lacksTypes reports whether the peer is known not to report the types of its handlers.
-func (p Peer) lacksTypes() bool { return p.Legacy || (p.Report != nil && !p.Report.HasTypes) }
-
-// ignoresCommandVersions reports whether the peer is known to run a release without Report.UsesCommandVersions.
-func (p Peer) ignoresCommandVersions() bool {
-	return p.Legacy || (p.Report != nil && !p.Report.UsesCommandVersions)
-}
+func (p Peer) lacksTypes() bool { return p.Report != nil && !p.Report.HasTypes }
 
 // addProcesses adds the peer's handlers of a kind to a fleet that is being built.
 func (p *Peer) addProcesses(f *fleet, kind string) {
@@ -146,7 +135,7 @@ func (p *handlerPool) publishReport() {
 	r := &Report{
 		Origin: old.Origin, Revision: old.Revision + 1, Quarantines: p.crashes.witnessed(p.now),
 		Processes: map[string][]process{}, Profiles: map[uint64]*profile{},
-		Crashes: p.crashes.reportedCrashes(), AcceptsTickets: true, UsesCommandVersions: true,
+		Crashes: p.crashes.reportedCrashes(),
 	}
 	for _, a := range p.attachments {
 		if a.unresponsive {
@@ -176,6 +165,7 @@ func (p *handlerPool) publishReport() {
 func (c *Core) Report(now time.Time) Report {
 	r := *c.directory.report.Load()
 	r.SentAt = now
+	r.AcceptsTickets, r.UsesCommandVersions = true, true
 	r.Departed = c.directory.current.Load().departed
 	return r
 }

@@ -38,13 +38,6 @@ func (c *Call) prefersOtherVersion(p *profile) bool {
 	return c.StateVersion != nil && *c.StateVersion != p.Version
 }
 
-// agreesOnVersion reports whether all nodes route the call by its state version. Otherwise, the version may only break
-// ties. Release 0.6 ignores the version of a command that returns no state. If such a node forwarded a command for
-// version 1 to a node that has only version 2, and that node declined it, this would repeat until the deadline.
-func (f *fleet) agreesOnVersion(call *Call) bool {
-	return call.Command == "" || call.ReturnState || !f.someIgnoreCommandVersions
-}
-
 // hasFields reports whether the payload may contain a field.
 func (c *Call) hasFields() bool {
 	if !isJSON(c.Payload.ContentType) {
@@ -78,7 +71,7 @@ func (f *fleet) loss(p *profile, n requirements) loss {
 	return lost + f.typeLoss(p, n)
 }
 
-// untypedLoss is like loss, but ignores declared types, as release 0.5 does.
+// untypedLoss is like loss, but ignores declared types.
 func (f *fleet) untypedLoss(p *profile, n requirements) loss {
 	call := n.call
 	switch {

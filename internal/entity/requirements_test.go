@@ -153,28 +153,20 @@ func TestPreferredVersionOnAnotherNode(t *testing.T) {
 	}
 }
 
-// A node of release 0.6 ignores the version of a command without a state, and would send it here again.
-func TestCommandVersionWithOlderNode(t *testing.T) {
-	for _, isOlder := range []bool{false, true} {
-		s := newHarness(t, kindWithCommands("C"))
-		other := kindWithCommands("C")
-		other.State = &gestav1.StateType{Version: 2}
-		report := transmitReport(t, newHarness(t, other).core, s.core)
-		s.core.SetPeers([]Peer{{Node: 2, Report: report}})
-		if isOlder {
-			rolledBack := *report
-			rolledBack.UsesCommandVersions = false
-			s.core.SetPeers([]Peer{{Node: 2, Report: &rolledBack}})
-		}
-		c := s.newCall("x", "", false)
-		c.StateVersion = &other.State.Version
-		if _, node := s.core.Owner(c); node != 2 {
-			t.Errorf("older %t: the command is routed to node %d, want 2", isOlder, node)
-		}
-		c.Forwarded = true
-		if s.execute(c); isMoved(c.Err) == isOlder {
-			t.Errorf("older %t: got the error %v, want a redirect only without an older node", isOlder, c.Err)
-		}
+// A command that returns no state is routed by its state version too.
+func TestCommandVersionOnAnotherNode(t *testing.T) {
+	s := newHarness(t, kindWithCommands("C"))
+	other := kindWithCommands("C")
+	other.State = &gestav1.StateType{Version: 2}
+	s.core.SetPeers([]Peer{{Node: 2, Report: transmitReport(t, newHarness(t, other).core, s.core)}})
+	c := s.newCall("x", "", false)
+	c.StateVersion = &other.State.Version
+	if _, node := s.core.Owner(c); node != 2 {
+		t.Errorf("the command is routed to node %d, want 2", node)
+	}
+	c.Forwarded = true
+	if s.execute(c); !isMoved(c.Err) {
+		t.Errorf("got the error %v, want a redirect", c.Err)
 	}
 }
 
@@ -199,27 +191,22 @@ func TestReplyUsesDescriptorsOfItsBuild(t *testing.T) {
 	}
 }
 
-// A node of an earlier release ignores strict, and cannot follow a redirect.
-func TestLegacyNode(t *testing.T) {
+// Until a node's report has arrived, the fields that its handlers read are unknown.
+func TestNodeWithoutReport(t *testing.T) {
 	s := newHarness(t, kindWithFields("a"))
 	s.core.cfg.Owner = func(string, string) (bool, uint64) { return false, 2 }
-	legacy := Peer{Node: 2, Legacy: true, StateVersions: map[string]uint32{"k": 0}}
+	unreported := Peer{Node: 2, StateVersions: map[string]uint32{"k": 0}}
 	newer := Peer{Node: 3, Report: transmitReport(t, newHarness(t, kindWithFields("a", "b")).core, s.core)}
-	s.core.SetPeers([]Peer{legacy, newer})
+	s.core.SetPeers([]Peer{unreported, newer})
 	c := s.newCall("x", `{"b":1}`, false)
 	if _, node := s.core.Owner(c); node != newer.Node {
 		t.Errorf("the command is routed to node %d", node)
 	}
-	c.Forwarded = true
-	s.execute(c)
-	s.respond(true)
 
 	s.core.Detach(s.att, "left")
-	s.core.SetPeers([]Peer{legacy})
-	for _, strict := range []bool{false, true} {
-		if local, _ := s.core.Owner(s.newCall("x", `{"b":1}`, strict)); local != strict {
-			t.Errorf("strict: %t, stays on this node: %t", strict, local)
-		}
+	s.core.SetPeers([]Peer{unreported})
+	if _, node := s.core.Owner(s.newCall("x", `{"b":1}`, true)); node != unreported.Node {
+		t.Errorf("a strict command is routed to node %d, want the only node with a handler, which checks it", node)
 	}
 }
 

@@ -39,7 +39,7 @@ func (f *fleet) typeLoss(p *profile, n requirements) (total loss) {
 	if len(n.found.mismatches) > 0 {
 		total += typeLosses[n.found.mismatches.of(p.ID)]
 		// An ignored field must not cost the caller its state version.
-		if n.call.prefersOtherVersion(p) && f.agreesOnVersion(n.call) {
+		if n.call.prefersOtherVersion(p) {
 			total += typeLosses[declared.Drops]
 		}
 	}

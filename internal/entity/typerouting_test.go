@@ -42,23 +42,16 @@ func (s *harness) store(data, state string) {
 	}
 }
 
-// A node of release 0.6 would decline a command whose version was preferred to the build that reads the whole event.
 func TestCommandVersionOutweighsIgnoredField(t *testing.T) {
-	for _, isUpgraded := range []bool{true, false} {
-		s := newHarness(t, kindWithSchema(narrowSchema))
-		next := kindWithSchema(wideSchema)
-		next.State.Version = 2
-		want := s.attach(next)
-		if isUpgraded {
-			want = s.att
-		}
-		s.core.SetPeers([]Peer{{Node: 2, Report: &Report{HasTypes: true, UsesCommandVersions: isUpgraded}}})
-		s.store(newField, "")
-		c := s.newCall("x", oldValue, false)
-		c.StateVersion = new(uint32(1))
-		s.execute(c)
-		s.assertSentTo(want)
-	}
+	s := newHarness(t, kindWithSchema(narrowSchema))
+	next := kindWithSchema(wideSchema)
+	next.State.Version = 2
+	s.attach(next)
+	s.store(newField, "")
+	c := s.newCall("x", oldValue, false)
+	c.StateVersion = new(uint32(1))
+	s.execute(c)
+	s.assertSentTo(s.att)
 }
 
 func TestRoutingByType(t *testing.T) {
@@ -201,8 +194,8 @@ func TestOversizedTypesAreNotReported(t *testing.T) {
 	}
 }
 
-// A process omits its schemas on a node of release 0.5, and may restart on a node of either release.
-func TestRestartWithOtherRelease(t *testing.T) {
+// A build's departure is recorded without its types.
+func TestRestartWithOtherTypes(t *testing.T) {
 	for _, schemas := range [][2]string{{"", narrowSchema}, {narrowSchema, ""}} {
 		s := newHarness(t, kindWithSchema(schemas[0]))
 		s.attach(kindWithEventVersions(0, 1))

@@ -49,7 +49,7 @@ func (list mismatches) without(profile uint64) mismatches {
 // eventsDetail is the detail of an error with ReasonMoved that holds an encoded Unreadable.
 const eventsDetail = "event_versions"
 
-// mismatchFormat encodes a mismatch as a reserved event type. It has no versions, so release 0.5 ignores it.
+// mismatchFormat encodes a mismatch as a reserved event type. It has no versions, so it does not count as an unreadable event.
 const mismatchFormat = "gesta.mismatch/%d/%d"
 
 // IsZero reports whether nothing was found.

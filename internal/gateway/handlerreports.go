@@ -32,7 +32,7 @@ type PeerHealth struct {
 	Node uint64 // its replica ID
 	// Name is its node ID, and Address its advertised gRPC address.
 	Name, Address string
-	// Origin and Revision identify its entity.Report. Origin is empty if its release has none.
+	// Origin and Revision identify its entity.Report.
 	Origin   string
 	Revision uint64
 	// StateVersions has the state version of each kind that it serves.
@@ -73,11 +73,11 @@ func (x *reportExchange) refresh() <-chan struct{} {
 	for _, h := range live {
 		p := entity.Peer{
 			Node: h.Node, Name: h.Name, Address: h.Address,
-			Legacy: h.Origin == "", Report: x.reports[h.Origin], StateVersions: h.StateVersions,
+			Report: x.reports[h.Origin], StateVersions: h.StateVersions,
 		}
 		peers = append(peers, p)
 		outdated := p.Report == nil || p.Report.Revision < h.Revision
-		if outdated && !p.Legacy && !x.fetching[h.Node] {
+		if outdated && !x.fetching[h.Node] {
 			x.fetching[h.Node] = true
 			go x.fetch(h.Node, h.Origin)
 		}
@@ -116,11 +116,9 @@ func (x *reportExchange) push(ctx context.Context) {
 	report := x.dispatcher.Report()
 	var calls sync.WaitGroup
 	for _, h := range x.livePeers() {
-		if h.Origin != "" {
-			calls.Go(func() {
-				_, _ = methodPushReport.Send(ctx, peer.To(x.nodes, h.Node).WithTimeout(pushReportTimeout), report)
-			})
-		}
+		calls.Go(func() {
+			_, _ = methodPushReport.Send(ctx, peer.To(x.nodes, h.Node).WithTimeout(pushReportTimeout), report)
+		})
 	}
 	calls.Wait()
 }

@@ -113,8 +113,7 @@ func (s constraintStates) Basis(kind string) string {
 }
 
 func (s constraintStates) HasInt64Text(kind string) bool {
-	d := s.n.gateway.Deployment(kind)
-	return d.HasProtobufStates && !d.HasUnmarkedStates
+	return s.n.gateway.Deployment(kind).HasProtobufStates
 }
 
 func (s constraintStates) Changed() <-chan struct{} { return s.n.gateway.DeploymentChanged() }
