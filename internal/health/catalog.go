@@ -20,9 +20,6 @@ type Definition struct {
 	// Advice is set if a cluster can have the problem although its requests succeed with correct results, and a
 	// failover would work. `gesta status --check` ignores advice, or a rollout that waits for it would never finish.
 	Advice bool
-	// adviceLevel is the lowest level of a CLI that knows that the problem is advice. New advice needs a higher level
-	// than any that has been released.
-	adviceLevel int
 
 	// meaning states what has happened, and its consequences.
 	meaning string

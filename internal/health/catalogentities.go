@@ -54,14 +54,14 @@ There are three possible causes:
 Do not convert the stale snapshots with ~old_states~. Update ~state_version~ in the views that set it. If you restore
 the old ~fold~ instead, rebuild the views.`,
 	}, {
-		code: OldStatesDiffer, Kind: "entity", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: OldStatesDiffer, Kind: "entity", Severity: Warning, Advice: true,
 		meaning: `
 A [snapshot check](../reference/entities.md#snapshot-checks) found that a snapshot, after its conversion by
 ~old_states~, differs from the fold of the entity's events. For example, the conversion may leave a new field unknown.
 Commands start from the converted state, whereas rebuilt views and past states may use the fold.`,
 		remedy: "if the difference is not intended, increase the state version of ~SUBJECT~ without ~old_states~",
 	}, {
-		code: ExpressionMismatch, Kind: "topic", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: ExpressionMismatch, Kind: "topic", Severity: Warning, Advice: true,
 		meaning: `
 A view, subscription, derived topic, constraint or ownership [conflicts with the declared
 types](../reference/expressions.md#type-checks) of a topic, as after a field was renamed. A constraint may then accept
@@ -177,7 +177,7 @@ In the last hour, invalid events were written or rejected. ~gesta schemas descri
 		remedy:  "start a handler, or correct the constraint or the entities; see ~gesta unique describe SUBJECT~",
 		details: `The constraint then resumes recording the values automatically.`,
 	}, {
-		code: ViewCorrupt, Kind: "node", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: ViewCorrupt, Kind: "node", Severity: Warning, Advice: true,
 		meaning: `
 The node found [corruption in the files of its views](corruption.md#views), deleted them, and started to rebuild all
 views from the log.`,

@@ -28,7 +28,7 @@ progress.`,
 		remedy:  "correct the cause; the erasure resumes automatically",
 		details: `The causes are the same as for [retention_stalled](#retention_stalled).`,
 	}, {
-		code: ErasureIncomplete, Kind: "ownership", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: ErasureIncomplete, Kind: "ownership", Severity: Warning, Advice: true,
 		meaning: `
 A restore could not [repeat the erasure](../reference/backups.md#erasures) of an owner completely, so some of that
 owner's events may be readable. The problem omits the owners' IDs, but the restore's plan lists them.`,
@@ -94,7 +94,7 @@ the gap can be restored.`,
 The problem ends when the gap leaves the window, or with ~gesta backup resume --new-timeline~. Neither makes the times
 in the gap restorable.`,
 	}, {
-		code: BackupInflated, Kind: "backup", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: BackupInflated, Kind: "backup", Severity: Warning, Advice: true,
 		meaning: `
 In the backup, the segments that erasures have replaced take more than twice the space of the current segments.`,
 		remedy: "if erased events may stay on disk for longer, set ~erase_every~ on all nodes, for example to 7d, and " +

@@ -104,7 +104,7 @@ Only a table can be rebuilt. For another sink, run ~gesta subscriptions restart 
 before the deployment, which **[repeats](#subscriptions) the events after it**. The problem also clears when a build
 with that version or a higher one attaches.`,
 	}, {
-		code: SubscriptionKeysMerged, Kind: "subscription", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: SubscriptionKeysMerged, Kind: "subscription", Severity: Warning, Advice: true,
 		meaning: `
 A table's key column [converts stream keys](../reference/sinks.md#keys-that-a-column-makes-equal), and the delivered
 keys are spelled in ways that it can make equal, or the sink does not know the rules of its type. One stream may have
@@ -115,7 +115,7 @@ overwritten or deleted the rows of another.`,
 If the sink knows the rules of the column's type, the problem also clears after a rebuild in which all keys are spelled
 alike.`,
 	}, {
-		code: SubscriptionValueKept, Kind: "subscription", Severity: Warning, Advice: true, adviceLevel: 1,
+		code: SubscriptionValueKept, Kind: "subscription", Severity: Warning, Advice: true,
 		meaning: `
 A state lacks a field, but a sink that [copies states](../reference/sinks.md#copies-of-states) did not clear the field's
 column, so rows may hold outdated values. The cause names each column and the reason.`,

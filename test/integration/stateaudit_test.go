@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -272,14 +270,6 @@ func TestAuditDistinguishesConversionsFromChangedFolds(t *testing.T) {
 		s.read("old", 2)
 		s.serve(v2)
 		s.wantOnlyAdvice()
-		for agent, want := range map[string]bool{
-			"gesta-cli/v0.5.0": false, "gesta-cli/(devel) " + health.CLIAdviceToken: true, "curl/8": true,
-		} {
-			lines := problemLines(s.t, s.nodes[0], &authz.Identity{Program: agent})
-			if got := strings.Contains(fmt.Sprint(lines), "old_states_differ"); got != want {
-				s.t.Errorf("%s receives the advice: got %t, want %t", agent, got, want)
-			}
-		}
 		s.serve(changed)
 		s.wantAudit("stale_snapshots meter the snapshot at revision 2 of meter/new")
 	})

@@ -12,7 +12,6 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/display"
-	"github.com/gesta-db/gesta/internal/health"
 )
 
 const defaultAddr = "127.0.0.1:7070"
@@ -55,7 +54,7 @@ func (a *App) ClientOptions(r Remote) (client.Options, error) {
 	if err != nil {
 		return client.Options{}, err
 	}
-	agent := "gesta-cli/" + a.Version + " " + health.CLIAdviceToken
+	agent := "gesta-cli/" + a.Version
 	options := client.Options{Addrs: r.Addr, TLS: config, Timeout: r.Timeout, UserAgent: agent, Logger: slog.New(outageLogger{a})}
 	options.Dial = a.Env.Dial
 	return options, a.setCredentials(&options, r.TokenFile)

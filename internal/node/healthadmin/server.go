@@ -115,7 +115,7 @@ func (s *Server) collect(ctx context.Context) (all []health.Problem) {
 		switch {
 		case r.Err == nil || slices.ContainsFunc(all, isDown):
 		case errs.CodeOf(r.Err) == errs.Unsupported:
-			add(s.o.Node, s.unchecked(r.Node, "it runs an older version or is still starting"))
+			add(s.o.Node, s.unchecked(r.Node, "it is still starting"))
 		default:
 			add(s.o.Node, s.unchecked(r.Node, "it did not answer: "+r.Err.Error()))
 		}
@@ -126,9 +126,6 @@ func (s *Server) collect(ctx context.Context) (all []health.Problem) {
 // ListProblems returns the merged problems of all members. The gateway resolves the sensitive parts of their causes.
 func (s *Server) ListProblems(ctx context.Context, _ *gestav1.ListProblemsRequest) (*gestav1.ListProblemsResponse, error) {
 	problems := s.collect(ctx)
-	if caller := admin.CallerOf(ctx).Identity; caller != nil {
-		problems = slices.DeleteFunc(problems, func(p health.Problem) bool { return p.Code.IsMistakenBy(caller.Program) })
-	}
 	if !s.o.IsAdmin(admin.CallerOf(ctx)) {
 		for i, p := range problems {
 			if p.Code == health.TokenExpiring {

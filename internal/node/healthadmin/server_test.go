@@ -47,7 +47,7 @@ func TestListProblems(t *testing.T) {
 		shared := []health.Problem{{Code: health.NodeDown, Subject: "down", Cause: "no heartbeats"}, {Code: health.TokenExpiring, Subject: "billing", Cause: "soon"}}
 		_, intact := member("intact", nil, func() []health.Problem { return shared })
 		_, blocked := member("blocked", nil, func() []health.Problem { <-release; return nil })
-		s, _ := member("self", map[string]peer.Sender{"intact": intact, "blocked": blocked, "down": silent, "hanging": silent, "old": new(peer.Mux).Serve},
+		s, _ := member("self", map[string]peer.Sender{"intact": intact, "blocked": blocked, "down": silent, "hanging": silent, "starting": new(peer.Mux).Serve},
 			func() []health.Problem { return shared })
 
 		for range 2 { // the second request finds the blocked check still running
@@ -60,7 +60,7 @@ func TestListProblems(t *testing.T) {
 				`error node_down "down" [intact self]: no heartbeats`,
 				`warning node_unchecked "blocked" [blocked]: the problems of node blocked are unknown: its checks did not finish`,
 				`warning node_unchecked "hanging" [self]: the problems of node hanging are unknown: it did not answer`,
-				`warning node_unchecked "old" [self]: the problems of node old are unknown: it runs an older version`,
+				`warning node_unchecked "starting" [self]: the problems of node starting are unknown: it is still starting`,
 				`warning token_expiring "" [intact self]: soon`,
 			}
 			if err != nil || !slices.EqualFunc(got, want, strings.HasPrefix) {
