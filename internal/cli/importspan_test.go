@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -51,6 +54,33 @@ func TestImportRecordsItsSpan(t *testing.T) {
 			if span.From != span.Until {
 				t.Errorf("an import that wrote nothing left the span %+v", span)
 			}
+		}
+	})
+}
+
+// A node can lead a shard before it has registered the peer method that records a span.
+func TestRecordImportWaitsForStartingLeader(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		var requests atomic.Int32
+		failFirst := node.WithPeerFault(func(method string) error {
+			if method == "topics/record-import" && requests.Add(1) == 1 {
+				return errs.New(errs.Unsupported, "unknown method")
+			}
+			return nil
+		})
+		c := testcluster.New(t, "n1", "n2", "n3")
+		for _, n := range c.Nodes() {
+			n.Options = append(n.Options, failFirst)
+		}
+		c.Start()
+		for i, n := range c.Running() {
+			q := &gestav1.RecordImportRequest{Topics: []string{"t"}, Id: fmt.Sprint(i)}
+			if _, err := n.PinnedClient().RecordImport(t.Context(), q); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if spans := c.Node(c.Leader(1)).ImportSpans("t"); len(spans) != 3 || requests.Load() < 2 {
+			t.Errorf("got %+v after %d peer requests, want a span for each import and a retry", spans, requests.Load())
 		}
 	})
 }

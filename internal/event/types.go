@@ -369,7 +369,7 @@ type Batch struct {
 	// be empty if all events were filtered out or the batch only reports Live.
 	Events [][]byte
 	// Commits divides Events into commits, if the read requests it. It holds the offset of the first event that the
-	// batch has of each commit. It is empty if the events come from a node whose version does not report commits.
+	// batch has of each commit.
 	Commits []uint64
 	// Position is the end of the batch. A read from it continues after it or, backward, at it.
 	Position position.Position

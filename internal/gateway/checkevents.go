@@ -163,8 +163,8 @@ func (er *entityRouter) foldProposalOn(ctx context.Context, node uint64, p entit
 	switch {
 	case err == nil:
 		return failure, nil
-	case errs.CodeOf(err) == errs.Unsupported: // a node of an earlier release cannot ask its build, which may read the events
-		return "", nil
+	case errs.CodeOf(err) == errs.Unsupported: // it has restarted, and has not registered the method yet
+		return "", errs.New(errs.Unavailable, "a node with a handler of entity kind %s is starting; retry", p.Kind)
 	case errs.CodeOf(err) == errs.UnknownOutcome: // a fold writes nothing
 		return "", errs.New(errs.Unavailable, "a node with a handler of entity kind %s did not respond; retry", p.Kind)
 	}

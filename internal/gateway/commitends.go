@@ -45,10 +45,6 @@ func (r *commitEndReader) Next(ctx context.Context) (event.Batch, error) {
 	if err != nil || len(b.Events) == 0 {
 		return b, err
 	}
-	if len(b.Commits) == 0 {
-		return event.Batch{}, errs.New(errs.Unsupported, "the node that stores shard %d does not report commits; upgrade it, or read without commit_ends",
-			b.Position.Shard).With("field", "commit_ends")
-	}
 	r.events, r.marked = append(r.events[:0], b.Events...), r.marked[:0]
 	var v eventwire.View
 	for i, recorded := range b.Events {

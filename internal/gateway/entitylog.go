@@ -141,7 +141,7 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 	return after, nil
 }
 
-// methodVersions is the peer method that returns a node's event versions of a kind. Release 0.5 lacks it.
+// methodVersions is the peer method that returns a node's event versions of a kind.
 var methodVersions = peer.NewMethod[versionsRequest, entity.SavedVersions]("entity.versions")
 
 type versionsRequest struct {

@@ -41,13 +41,14 @@ func (q *StateQuery) call() *entity.Call {
 	}
 }
 
-// checkVersion returns an error if an exact query got another version, as it can from a node of an earlier release.
+// checkVersion returns an error if an exact query got another version, as from a handler that declares
+// version 2 but returns 3.
 func (q *StateQuery) checkVersion(s *event.State) error {
 	if !q.Exact || s == nil || s.Version == *q.StateVersion {
 		return nil
 	}
 	return errs.New(errs.Unavailable, "a handler of entity kind %s returned state version %d instead of %d; "+
-		"upgrade all nodes, and check that the handler declares the version that it writes", q.Kind, s.Version, *q.StateVersion).
+		"check that the handler declares the version that it writes", q.Kind, s.Version, *q.StateVersion).
 		With("reason", entity.ReasonNoFittingBuild).With("kind", q.Kind)
 }
 

@@ -102,10 +102,13 @@ func (t topicsServer) recordTopicImport(ctx context.Context, name string, q *ges
 		part := shardImport{number, name, q.GetId(), q.GetSince().AsTime(), q.GetFinished()}
 		if leader, isRemote := shard.RemoteLeader(); isRemote && t.nodes != nil {
 			_, err = methodRecordImport.Send(ctx, peer.To(t.nodes, leader), part)
+			if errs.CodeOf(err) == errs.Unsupported { // a node can win an election before it has registered the method
+				err = errs.New(errs.Unavailable, "the leader of shard %d is starting; retry", number)
+			}
 		} else {
 			err = part.record(ctx, shard, t.clock.Now())
 		}
-		if err != nil && errs.CodeOf(err) != errs.Unsupported { // a leader of an earlier release records nothing
+		if err != nil {
 			return err
 		}
 	}

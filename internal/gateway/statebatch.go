@@ -160,8 +160,6 @@ func (r *batchRead) askOwner(ctx context.Context, part *ownerPart, options batch
 // needsSingleRead reports whether After may succeed where an owner has failed.
 func (o batchOptions) needsSingleRead(e *errs.Error) bool {
 	switch e.Code {
-	case errs.Unsupported: // the owner runs release 0.5 or earlier
-		return true
 	case errs.TooLarge: // a single state has a more compact encoding
 		return true
 	case errs.NotFound: // without a barrier, the owner may have read from a replica that is behind

@@ -21,11 +21,12 @@ func (m *Mux) add(method string, h handler) {
 	}
 }
 
-// Serve handles an encoded request. It returns errs.Unsupported if the method has no handler.
+// Serve handles an encoded request. It returns errs.Unsupported if the method has no handler. That includes
+// the time between the start of a node's peer listener and that of the method's feature.
 func (m *Mux) Serve(ctx context.Context, method string, body []byte) ([]byte, error) {
 	h, ok := m.handlers.Load(method)
 	if !ok {
-		return nil, errs.New(errs.Unsupported, "this node does not support peer method %s; it may be running an older version", method)
+		return nil, errs.New(errs.Unsupported, "this node does not support peer method %s; it is starting, or runs an older version", method)
 	}
 	return h.(handler)(ctx, body)
 }

@@ -42,8 +42,7 @@ type Event struct {
 	// event of type tabledef.EventType, which only a mirror receives, it is the new definition.
 	Table *tabledef.Table
 	// Commit identifies the commit that contains the event. It is set only for SQL sinks and webhooks, and is equal for
-	// two events exactly if they were committed together. A definition has a value of its own. If the events come from
-	// a node whose version does not report commits, consecutive commits can have the same value.
+	// two events exactly if they were committed together. A definition has a value of its own.
 	Commit uint64
 	// EndsCommit is set only for webhooks. It marks the lane's last event of a commit in strict order, and otherwise
 	// each stream's last event of a commit.

@@ -62,14 +62,13 @@ export function Handlers() {
 function stateVersions({ state_version: writes, state_reads: reads }: Handler) {
   return (
     <>
-      {writes ?? dash}
+      {writes}
       {reads.length > 0 && <span class="muted"> (reads {reads.join(", ")})</span>}
     </>
   );
 }
 
-function eventVersions({ state_version: version, events }: Handler) {
-  if (version === undefined) return dash; // the node runs an older release
+function eventVersions({ events }: Handler) {
   if (events.length === 0) return <span class="muted">Any</span>;
   return (
     <details>

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -82,9 +81,6 @@ func (c *commit) complete(r *reply) {
 	if r.err == nil && len(r.outcome.Streams) != len(c.call.Commit.Streams) {
 		r.err = errMalformedReply()
 	}
-	if len(c.call.Commit.Conditions) > 0 {
-		r.err = c.t.explainUnknownField(r.err, c.to, "append conditions")
-	}
 	if c.call.Err = r.err; r.err == nil {
 		c.call.Outcome = r.outcome
 	}
@@ -92,13 +88,4 @@ func (c *commit) complete(r *reply) {
 		notify(c.to, c.call.Commit.Bytes, r.err)
 	}
 	c.call.Done(c.call)
-}
-
-// explainUnknownField replaces the error with which an older peer rejects the field of a feature. Its own message names
-// neither the feature nor the node.
-func (t *Transport) explainUnknownField(err error, peer uint64, feature string) error {
-	if wiretext.IsUnknownField(err) {
-		return errs.New(errs.Unsupported, "node %s does not support %s; upgrade it", t.nodeOf(peer), feature)
-	}
-	return err
 }

@@ -74,22 +74,6 @@ func TestCommitsAreForwarded(t *testing.T) {
 	}
 }
 
-func TestOlderLeaderIsNamed(t *testing.T) {
-	t.Parallel()
-	a, b := pair(t)
-	b.h.submit = func(_ Peer, _ uint32, calls []*event.Call) {
-		calls[0].Err = errs.New(errs.Unsupported, "request has unknown field 6 (wire type 2); upgrade the server, or omit the field")
-		calls[0].Done(calls[0])
-	}
-	c := commitOf("1", event.Expect{}, 10)
-	c.Conditions = []event.Condition{{Topic: []byte("a")}}
-	list, done := calls(c)
-	a.Submit(2, 1, list)
-	if e := wantCode(t, receive(t, done).Err, errs.Unsupported); e.Message != "node n2 does not support append conditions; upgrade it" {
-		t.Error(e)
-	}
-}
-
 // Every field of a commit arrives.
 func TestCommitFieldsAreForwarded(t *testing.T) {
 	t.Parallel()

@@ -4,8 +4,6 @@ import (
 	"reflect"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -32,34 +30,11 @@ func TestReadRequestCarriesFlags(t *testing.T) {
 func TestReadRequestKeepsQuery(t *testing.T) {
 	want := event.Query{{Types: [][]byte{[]byte("T")}, Tags: [][]byte{[]byte("x")}}, {}}
 	q, _ := readRequest(1, &event.ReadSpec{Scope: event.ScopeAll, Query: want, Commits: true})
-	clearOptionalFields(q)
 	if got, err := new(Transport).readSpec(q); err != nil || !reflect.DeepEqual(got.Query, want) {
 		t.Errorf("got %s, %v", got.Query, err)
 	}
 	q.GetQuery()[1].ProtoReflect().SetUnknown([]byte{15 << 3, 1})
 	if _, err := new(Transport).readSpec(q); errs.CodeOf(err) != errs.Unsupported {
 		t.Errorf("an item with an unknown field: %v", err)
-	}
-}
-
-// TestReadRequestForOlderVersion checks that a read is retried without the fields that an older version rejects.
-func TestReadRequestForOlderVersion(t *testing.T) {
-	want, err := readRequest(1, &event.ReadSpec{})
-	if err != nil || clearOptionalFields(want) {
-		t.Fatalf("a plain read is retried, or failed: %v", err)
-	}
-	for _, spec := range []event.ReadSpec{
-		{Commits: true}, {Removals: true}, {Requirements: event.ReadRequirements{Topics: []string{"*"}, Except: []string{"a"}}}, {Requirements: event.ReadRequirements{AcceptedExpiry: 1}},
-	} {
-		if q, err := readRequest(1, &spec); err != nil || !clearOptionalFields(q) || !proto.Equal(q, want) {
-			t.Errorf("got %v, %v; want %v", q, err, want)
-		}
-	}
-}
-
-func TestReadRequestLosesFailoverFirst(t *testing.T) {
-	q, _ := readRequest(1, &event.ReadSpec{Failover: true, Commits: true})
-	if !clearOptionalFields(q) || q.Failover || !q.Commits {
-		t.Errorf("got %v, want a request that release 0.5 serves with its commits", q)
 	}
 }

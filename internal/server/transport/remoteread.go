@@ -28,30 +28,12 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 		return nil, err
 	}
 	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
-	for errs.CodeOf(err) == errs.Unsupported && clearOptionalFields(q) {
-		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
-	}
-	if len(spec.Query) > 0 {
-		err = t.explainUnknownField(err, to, "reads with a query")
-	}
 	if err != nil {
 		return nil, fmt.Errorf("read shard %d: %w", shard, err)
 	}
 	r := &reader{call: s, t: t}
 	r.start()
 	return r, nil
-}
-
-// clearOptionalFields clears the fields that an older version rejects and that a read can do without. It reports
-// whether any was set. The newest field is cleared alone, because a node that rejects it may support the others.
-func clearOptionalFields(q *peerv1.ReadRequest) bool {
-	if q.Failover {
-		q.Failover = false
-		return true
-	}
-	set := q.Commits || q.Removals || len(q.NeededTopics) > 0 || q.AcceptedExpiry > 0
-	q.Commits, q.Removals, q.NeededTopics, q.UnneededTopics, q.AcceptedExpiry = false, false, nil, nil, 0
-	return set
 }
 
 // readRequest converts a ReadSpec to its wire message.

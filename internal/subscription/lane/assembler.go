@@ -71,7 +71,7 @@ func (a *Assembler) FindParts(events []subscription.Event) (found bool) {
 	for len(events) > 0 {
 		commit := LeadingCommit(events)
 		events = events[len(commit):]
-		// The placeholder of a refused change has no metadata. The two ends differ only if commitOf has merged commits.
+		// The placeholder of a refused change has no metadata.
 		first, last := 0, len(commit)-1
 		for first < last && string(commit[first].View.Type) == tabledef.ChangeRefused {
 			first++

@@ -30,12 +30,8 @@ func markCommits(b *event.Batch, events []subscription.Event, mode lane.Mode) {
 	}
 }
 
-// commitOf returns the value of Event.Commit for an event of a batch whose commits begin at the given offsets. If the
-// batch does not list them, all events with the same recorded time count as one commit. That may merge consecutive
-// commits, but never splits one.
+// commitOf returns the value of Event.Commit for an event of a batch whose commits begin at the given offsets.
 func commitOf(commitStarts []uint64, v *eventwire.View) uint64 {
-	if n, _ := slices.BinarySearch(commitStarts, v.Offset+1); n > 0 {
-		return commitStarts[n-1]
-	}
-	return uint64(v.Recorded)
+	n, _ := slices.BinarySearch(commitStarts, v.Offset+1)
+	return commitStarts[n-1]
 }

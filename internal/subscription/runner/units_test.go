@@ -133,29 +133,25 @@ func newCopy(t *testing.T, log *subscriptiontest.MemLog, spec string) (*Subscrip
 
 // TestBatchesEndAtCommits uses limits below the size of a commit, and an outage that is followed by a slow start.
 func TestBatchesEndAtCommits(t *testing.T) {
-	for _, noCommits := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
-			log.NoCommits = noCommits
-			for i := range 8 {
-				log.Transaction(rows(i*300, 300)...)
-				<-time.After(time.Millisecond)
-			}
-			table.failWith(func(*subscription.Event) error { return &subscription.Failure{Fault: subscription.FaultSink} })
-			pipeline := Pipeline{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, memory: newMemoryBudget(1), reads: func(string) bool { return true }}
-			pipeline.Spec = event.ReadSpec{Scope: event.ScopeAll, Commits: true}
-			set := testSettings
-			set.WindowEvents = 100
-			_, stop := startWithSettings(t, pipeline, set, log)
-			<-time.After(time.Minute)
-			table.failWith(nil)
-			<-time.After(time.Minute)
-			table.wantSizes(t, slices.Repeat([]int{300}, 8)...)
-			if stop(); pipeline.memory.used.Load() != 0 {
-				t.Errorf("%d bytes are still charged to the budget", pipeline.memory.used.Load())
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		log, table := subscriptiontest.NewMemLog(), &batchTable{MemTable: subscriptiontest.NewMemTable()}
+		for i := range 8 {
+			log.Transaction(rows(i*300, 300)...)
+		}
+		table.failWith(func(*subscription.Event) error { return &subscription.Failure{Fault: subscription.FaultSink} })
+		pipeline := Pipeline{Lane: subscription.Lane{Subscription: "copy", Shard: 1}, TxSink: table, memory: newMemoryBudget(1), reads: func(string) bool { return true }}
+		pipeline.Spec = event.ReadSpec{Scope: event.ScopeAll, Commits: true}
+		set := testSettings
+		set.WindowEvents = 100
+		_, stop := startWithSettings(t, pipeline, set, log)
+		<-time.After(time.Minute)
+		table.failWith(nil)
+		<-time.After(time.Minute)
+		table.wantSizes(t, slices.Repeat([]int{300}, 8)...)
+		if stop(); pipeline.memory.used.Load() != 0 {
+			t.Errorf("%d bytes are still charged to the budget", pipeline.memory.used.Load())
+		}
+	})
 }
 
 func TestPartsAreJoined(t *testing.T) {

@@ -69,7 +69,7 @@ func serveLocal[Q namedRequest, R proto.Message](ctx context.Context, s *Server,
 
 // shardsIn returns the shards that a NotFound error covers.
 func shardsIn(err error) (shards []uint32) {
-	_ = json.Unmarshal([]byte(errs.As(err).Details[shardsDetail]), &shards) // absent if the node leads none, or is older
+	_ = json.Unmarshal([]byte(errs.As(err).Details[shardsDetail]), &shards) // absent if the node leads none
 	return shards
 }
 

@@ -47,12 +47,12 @@ func TestWaitOnFollower(t *testing.T) {
 func TestRestartTimesWithFailingPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := inLanes(t, subscriptiontest.NewMemLog(), &subscriptiontest.RejectingSink{}, "")
-		for code, want := range map[errs.Code]bool{errs.Unavailable: false, errs.Unsupported: true} {
+		for _, code := range []errs.Code{errs.Unavailable, errs.Unsupported} {
 			failing := func(context.Context, string, []byte) []peer.Result[peer.Raw] {
 				return []peer.Result[peer.Raw]{{Err: errs.New(code, "failed")}}
 			}
-			if _, complete := NewServer(s.local, s.store, failing).RestartTimes(t.Context()); complete != want {
-				t.Errorf("%s: complete is %t", code, complete)
+			if _, complete := NewServer(s.local, s.store, failing).RestartTimes(t.Context()); complete {
+				t.Errorf("%s: the times are complete, want them incomplete", code)
 			}
 		}
 	})

@@ -3,7 +3,6 @@ package subscriptionadmin
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
@@ -15,7 +14,7 @@ var methodRestartTimes = peer.NewMethod[peer.Empty, runner.RestartTimes]("subscr
 func (s *Server) RestartTimes(ctx context.Context) (all runner.RestartTimes, complete bool) {
 	all, complete = s.local.RestartTimes(ctx), true
 	for _, some := range methodRestartTimes.Broadcast(ctx, s.callPeers, peer.Empty{}) {
-		complete = complete && (some.Err == nil || errs.CodeOf(some.Err) == errs.Unsupported) // an older version records none
+		complete = complete && some.Err == nil
 		for name, shards := range some.Response {
 			for shard, at := range shards {
 				all.Add(name, shard, at)

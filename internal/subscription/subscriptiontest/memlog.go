@@ -28,8 +28,6 @@ type MemLog struct {
 	stateRevisions map[string]uint64 // revision of each snapshot in states
 	appended       chan struct{}
 	heads          map[subscription.HoldKey]uint64 // revision of each stream
-	// NoCommits simulates a node whose version does not report commits.
-	NoCommits bool
 	// TableReads counts the reads of table definitions.
 	TableReads int
 	// Writes counts the workers' appends.
@@ -204,7 +202,7 @@ func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 			} else if !wanted {
 				continue
 			}
-			if r.spec.Commits && !r.l.NoCommits && e.Commit != commit {
+			if r.spec.Commits && e.Commit != commit {
 				b.Commits = append(b.Commits, e.View.Offset)
 			}
 			b.Events, commit = append(b.Events, e.Recorded), e.Commit

@@ -5,17 +5,7 @@ package wiretext
 import (
 	"regexp"
 	"strings"
-
-	"github.com/gesta-db/gesta/internal/base/errs"
 )
-
-// IsUnknownField reports whether an older node has rejected a request because of a field that it does not know.
-func IsUnknownField(err error) bool {
-	if errs.CodeOf(err) != errs.Unsupported {
-		return false
-	}
-	return strings.Contains(err.Error(), "has unknown field") || strings.Contains(err.Error(), "has a field that")
-}
 
 // ParkedByOperator is the stored reason of an event that an operator has parked.
 const ParkedByOperator = "parked by an operator"
