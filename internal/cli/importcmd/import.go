@@ -241,21 +241,12 @@ func (c *ImportCmd) prepareTable(m *importer, spool *scratchFile) error {
 }
 
 // checkDefaultKey rejects plain data without --key-from, which would put all events in the stream with the empty key.
-// It allows the import if that stream already has events, because earlier versions did not require the flag.
 func (c *ImportCmd) checkDefaultKey(m *importer) error {
 	if c.Type == "" || !m.keyFromSubject {
 		return nil
 	}
-	head, err := m.server.Head(m.app.Ctx, c.Topic, "")
-	switch {
-	case err != nil:
-		return err
-	case head.Revision == 0:
-		return command.WithHint(errs.New(errs.Invalid, "--type requires --key-from, because plain data has no subject to use as the stream key"),
-			"pass --key-from data.FIELD, or --key-from none to put all events in one stream with an empty key")
-	}
-	m.app.Note("warning: without --key-from, all events get the empty key; pass --key-from data.FIELD or --key-from none")
-	return nil
+	return command.WithHint(errs.New(errs.Invalid, "--type requires --key-from, because plain data has no subject to use as the stream key"),
+		"pass --key-from data.FIELD, or --key-from none to put all events in one stream with an empty key")
 }
 
 // noteImported prints the summary of an import.
