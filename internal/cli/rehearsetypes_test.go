@@ -14,8 +14,6 @@ import (
 	"testing"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
@@ -285,27 +283,4 @@ func TestRehearsalOfPendingTimers(t *testing.T) {
 			t.Errorf("%s: got %v, want %d pending", properties, checked.Findings, want)
 		}
 	}
-}
-
-// connWithoutTypes rejects what a server of release 0.5 does not know.
-type connWithoutTypes struct{ *grpc.ClientConn }
-
-func (c connWithoutTypes) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {
-	if text := fmt.Sprint(request); strings.Contains(text, "schema") || strings.Contains(text, "started") {
-		return status.Error(codes.Unimplemented, "unknown field or service")
-	}
-	return c.ClientConn.Invoke(ctx, method, request, reply, options...)
-}
-
-func TestRehearsalAgainstAServerWithoutTypes(t *testing.T) {
-	b := newBlog(t)
-	stored := client.Event{Type: "Saved", ContentType: "application/json", Data: []byte("{}")}
-	b.must(b.db.Append(t.Context(), client.Append{Topic: "item", Key: "a", Events: []client.Event{stored}}))
-	b.deployTyped(typedBuild{})
-	var err error
-	b.db, err = client.Inside(connWithoutTypes{testcluster.DialGRPC(t, b.addr)}, client.Options{Addrs: []string{b.addr}})
-	b.must(nil, err)
-	defer b.db.Close()
-	b.wantText(b.rehearseTyped(typedBuild{state: noteField}, "unchecked"), `"compared":1`)
-	b.rehearseTyped(typedBuild{started: true}, "refused! refused!")
 }

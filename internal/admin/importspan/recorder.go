@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/longlock"
 )
 
-// RecordFunc calls Topics.RecordImport. It returns neither a response nor an error if the server lacks the call.
+// RecordFunc calls Topics.RecordImport.
 type RecordFunc func(context.Context, *gestav1.RecordImportRequest) (*gestav1.RecordImportResponse, error)
 
 // Outcome is the result of a write.
@@ -39,13 +39,12 @@ type Recorder struct {
 	Topics   []string
 	NoCreate bool
 
-	mu          longlock.Mutex
-	unsupported bool
-	since       time.Time // the start of the recorded span
-	renewAt     time.Time // zero until the span is recorded
-	unresolved  int       // the writes that are in flight or have an unknown outcome
-	hasWritten  bool
-	earliest    time.Time // the earliest original time that was written
+	mu         longlock.Mutex
+	since      time.Time // the start of the recorded span
+	renewAt    time.Time // zero until the span is recorded
+	unresolved int       // the writes that are in flight or have an unknown outcome
+	hasWritten bool
+	earliest   time.Time // the earliest original time that was written
 }
 
 // BeforeWrite makes the span cover a write that starts now. The write must not start after an error.
@@ -110,20 +109,13 @@ func (r *Recorder) renew(ctx context.Context) error {
 }
 
 func (r *Recorder) extend(ctx context.Context, since time.Time) error {
-	if r.unsupported {
-		return nil
-	}
 	start := time.Now().Round(0) // the monotonic clock stops while the machine is suspended
 	response, err := r.Record(ctx, r.request(since, false))
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case response == nil:
-		r.unsupported = true
-	default:
-		r.since = since
-		r.renewAt = start.Add(response.GetValidFor().AsDuration() / 3)
 	}
+	r.since = since
+	r.renewAt = start.Add(response.GetValidFor().AsDuration() / 3)
 	return nil
 }
 

@@ -108,7 +108,11 @@ func verifyToken(a *command.App, r command.Remote, token string) error {
 	if _, err := server.Status(a.Ctx); err != nil {
 		return err
 	}
-	if me, err := server.WhoAmI(a.Ctx); err == nil && me.Problem != "" { // older servers do not support WhoAmI
+	me, err := server.WhoAmI(a.Ctx)
+	if err != nil {
+		return err
+	}
+	if me.Problem != "" {
 		a.Note("warning: the cluster is in permissive mode; this token would be rejected in enforced mode: %s", me.Problem)
 	}
 	return nil

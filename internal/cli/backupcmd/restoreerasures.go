@@ -38,9 +38,6 @@ func erasureRows(p *restore.Plan) []string {
 		}
 		pairs = append(pairs, "", text)
 	}
-	if len(p.Owners) > 0 {
-		pairs = append(pairs, "", "start the node with this binary, because release 0.5 does not repeat owners' requests")
-	}
 	if len(p.OmittedErasures) > 0 {
 		pairs = append(pairs, "omitted", display.Count(uint64(len(p.OmittedErasures)), "record"))
 	}

@@ -250,8 +250,8 @@ func (c *clusterRemoveCmd) listDependents(a *command.App) error {
 	return nil
 }
 
-// noteDependents reports and returns what depends on the node. A failure must not prevent the removal: the server may
-// be of an earlier release, and the removal itself reports any other cause.
+// noteDependents reports and returns what depends on the node. A failure must not prevent the removal: a node that
+// is not ready may refuse this call but accept the removal, which itself reports any other cause.
 func (c *clusterRemoveCmd) noteDependents(a *command.App, server *client.Client) []client.NodeDependent {
 	all, _ := server.NodeDependents(a.Ctx, c.Node)
 	if len(all) == 0 || c.JSON() {

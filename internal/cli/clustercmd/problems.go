@@ -24,13 +24,7 @@ func listProblems(a *command.App, server *client.Client, s client.Status) proble
 		return problemList{err: errs.New(errs.Forbidden, "listing problems requires the observe permission; see gesta whoami")}
 	}
 	problems, err := server.Problems(a.Ctx)
-	if err == nil {
-		return problemList{problems: problems}
-	}
-	if code, _ := command.CodeOf(err); code == errs.Unsupported {
-		err = errs.New(errs.Unsupported, "server version %s does not report problems; upgrade it", s.Version)
-	}
-	return problemList{err: err}
+	return problemList{problems, err}
 }
 
 // summary counts the problems by severity.

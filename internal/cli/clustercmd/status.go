@@ -68,7 +68,7 @@ func (c *StatusCmd) print(a *command.App, s client.Status, list problemList) err
 		"topics", display.Thousands(uint64(s.Topics)),
 		"disk free", display.BytesText(s.DiskFreeBytes) + ", appends are rejected below " + display.BytesText(s.DiskFloorBytes),
 	}
-	if size := preallocatedBytes(s.Shards); size > 0 { // earlier releases do not report it
+	if size := preallocatedBytes(s.Shards); size > 0 {
 		details = append(details, "reserved", display.BytesText(size)+", preallocated on disk for future events")
 	}
 	if err := a.PrintDetails(c.OutputFlag, details...); err != nil {

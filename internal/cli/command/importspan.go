@@ -1,23 +1,13 @@
 package command
 
 import (
-	"context"
-
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/admin/importspan"
 )
 
 // NewImportRecorder returns the recorder of a new import into a topic.
 func NewImportRecorder(server *client.Client, topic string) *importspan.Recorder {
-	record := func(ctx context.Context, q *gestav1.RecordImportRequest) (*gestav1.RecordImportResponse, error) {
-		response, err := server.RecordImport(ctx, q)
-		if client.CodeOf(err) == client.CodeUnsupported {
-			return nil, nil
-		}
-		return response, err
-	}
-	return &importspan.Recorder{Record: record, ID: client.NewID(), Topics: []string{topic}}
+	return &importspan.Recorder{Record: server.RecordImport, ID: client.NewID(), Topics: []string{topic}}
 }
 
 // ImportOutcome classifies the result of an import's append.

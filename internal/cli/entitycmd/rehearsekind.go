@@ -55,11 +55,7 @@ type kindRehearsal struct {
 
 // run adds the results for all entities, or for a sample if that is not 0, to report.
 func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, report *rehearsalReport) (err error) {
-	r.declaration = withoutSchemas(r.declared())
-	r.declaration.Commands = nil // they would enlarge every request, and so would the fields of events
-	for _, e := range r.declaration.Events {
-		e.Fields = nil
-	}
+	r.declaration = storedVersionsOf(r.declared())
 	r.messages, err = schema.Parse(r.hello.Descriptors)
 	if err != nil {
 		return err
@@ -112,17 +108,16 @@ func (r *kindRehearsal) declared() *gestav1.EntityKind {
 	return r.hello.Kinds[i]
 }
 
-// withoutSchemas returns a copy of a declaration that a server of release 0.5 accepts.
-func withoutSchemas(k *gestav1.EntityKind) *gestav1.EntityKind {
+// storedVersionsOf returns the part of a declaration that a load or a scan needs: the versions of the state and the
+// events. Commands, fields and schemas would enlarge every request, and commands would cause a search of the timers.
+func storedVersionsOf(k *gestav1.EntityKind) *gestav1.EntityKind {
 	k = proto.CloneOf(k)
+	k.Commands = nil
 	if k.State != nil {
 		k.State.Schema = ""
 	}
-	for _, c := range k.Commands {
-		c.Schema = ""
-	}
 	for _, e := range slices.Concat(k.Events, k.Ignored) {
-		e.Schemas = nil
+		e.Fields, e.Schemas = nil, nil
 	}
 	return k
 }
@@ -160,28 +155,12 @@ func (r *kindRehearsal) allows(path statediff.Path) bool {
 	return slices.ContainsFunc(r.allowed, func(p statediff.Path) bool { return p.Covers(path) })
 }
 
-// checkBuild has the server check the declaration. An older server does so without the types.
+// checkBuild has the server check the declaration.
 func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResponse, error) {
-	q := &gestav1.CheckBuildRequest{
+	return r.awaitCheck(ctx, &gestav1.CheckBuildRequest{
 		Kind: r.kind, Declaration: r.declared(), Service: r.hello.Service, Build: r.hello.Build, Descriptors: r.hello.Descriptors,
 		Started: r.isStarted,
-	}
-	checked, err := r.awaitCheck(ctx, q)
-	if client.CodeOf(err) != client.CodeUnsupported {
-		return checked, err
-	}
-	q.Declaration = withoutSchemas(q.Declaration)
-	q.Started = false
-	checked, err = r.awaitCheck(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	outdated := &gestav1.BuildFinding{Type: findingUnchecked, Subject: "the server does not compare types", Remedy: "upgrade all nodes"}
-	if r.isStarted {
-		outdated.Type = findingRefused
-	}
-	checked.Findings = append(checked.Findings, outdated)
-	return checked, nil
+	})
 }
 
 // awaitCheck repeats a CheckBuild call until the server has scanned the topic, and knows the running build.

@@ -47,17 +47,11 @@ func checkStart(ctx context.Context, server *client.Client, d *gestav1.BuildDecl
 	if err == nil {
 		return checked.Findings, nil
 	}
-	_, message := command.CodeOf(err)
-	refusal := &gestav1.BuildFinding{Type: findingRefused, Subject: message, Fails: true}
-	switch client.CodeOf(err) {
-	case client.CodeInvalid:
-	case client.CodeUnsupported:
-		refusal.Subject = "the server cannot start this build: " + message
-		refusal.Remedy = "start requires release 0.6 or later on all nodes"
-	default:
+	if code := client.CodeOf(err); code != client.CodeInvalid && code != client.CodeUnsupported {
 		return nil, err
 	}
-	return []*gestav1.BuildFinding{refusal}, nil
+	_, message := command.CodeOf(err)
+	return []*gestav1.BuildFinding{{Type: findingRefused, Subject: message, Fails: true}}, nil
 }
 
 // awaitScans has the server scan the events of the kinds that a build serves, which can take longer than one call.
@@ -66,8 +60,7 @@ func awaitScans(ctx context.Context, server *client.Client, d *gestav1.BuildDecl
 		return nil
 	}
 	for _, k := range d.Kinds {
-		declaration := withoutSchemas(k)
-		declaration.Commands = nil // they would cause a search of the timers
+		declaration := storedVersionsOf(k)
 		r := &kindRehearsal{server: server, kind: k.Name}
 		_, err := r.awaitCheck(ctx, &gestav1.CheckBuildRequest{Kind: k.Name, Declaration: declaration, Descriptors: d.Descriptors})
 		if err != nil && client.CodeOf(err) != client.CodeNotFound {

@@ -49,16 +49,10 @@ func (c *ExportCmd) Run(a *command.App) error {
 	if c.From != "" || filter != "" {
 		expected = 0 // the number of matching events is unknown
 	}
-	read := func(states bool) (int64, time.Duration, error) {
-		reader := server.Read(a.Ctx, client.TopicScope(c.Topic), c.applyTo(client.ReadOptions{From: c.From, WithStates: states}))
-		defer reader.Close()
-		defer noteUnmigrated(a, reader)
-		return export(a, reader, expected)
-	}
-	n, elapsed, err := read(true)
-	if client.CodeOf(err) == client.CodeUnsupported && n == 0 { // older servers cannot return snapshots
-		n, elapsed, err = read(false)
-	}
+	reader := server.Read(a.Ctx, client.TopicScope(c.Topic), c.applyTo(client.ReadOptions{From: c.From, WithStates: true}))
+	defer reader.Close()
+	n, elapsed, err := export(a, reader, expected)
+	noteUnmigrated(a, reader)
 	a.Note("%s: %s exported; %s, %s", c.Topic, display.Count(uint64(n), "event"), display.SecondsText(elapsed), display.Rate(n, elapsed))
 	if err == nil && n == 0 && filter != "" && topic.Events > 0 {
 		a.Note("none of the %s matches %s", display.Count(topic.Events, "event"), filter)

@@ -100,15 +100,11 @@ func shardRetentionText(s *client.ShardRetention) string {
 	return strings.Join(parts, "; ")
 }
 
-// clockText explains how a clock jump affects age-based deletion. Older servers do not report when the delay ends.
+// clockText explains how a clock jump affects age-based deletion.
 func clockText(s *client.ShardRetention) string {
-	text := "the system clock jumped at " + display.TimeText(s.ClockJumped) + ", so "
-	if s.ClockTrusted.IsZero() {
-		text += "age-based deletion is suspended for one day"
-	} else {
-		text += "age-based deletion is delayed by the size of the jump until " + display.TimeText(s.ClockTrusted)
-	}
-	return text + "; if the clock is correct, run gesta apply --now"
+	return "the system clock jumped at " + display.TimeText(s.ClockJumped) +
+		", so age-based deletion is delayed by the size of the jump until " + display.TimeText(s.ClockTrusted) +
+		"; if the clock is correct, run gesta apply --now"
 }
 
 type topicsResumeRetentionCmd struct {

@@ -32,9 +32,6 @@ func TestShardRetentionText(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 	s.ClockJumped = at
-	if got := shardRetentionText(&s); !strings.Contains(got, "suspended for one day") {
-		t.Errorf("older server: %s", got)
-	}
 	s.ClockTrusted = at.Add(8 * time.Hour)
 	if got := shardRetentionText(&s); !strings.Contains(got, "the jump until "+display.TimeText(s.ClockTrusted)) {
 		t.Error(got)

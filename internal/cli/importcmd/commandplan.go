@@ -23,7 +23,7 @@ func (c *ImportCmd) planCommands(im *importer, timeout time.Duration) error {
 	im.commandTimeout = c.Timeout
 	im.ctx, im.inFlightCtx = im.app.Ctx, im.app.Ctx // until the import runs
 	switch err := im.noteSubscriptions(); client.CodeOf(err) {
-	case "", client.CodeUnsupported:
+	case "":
 	case client.CodeForbidden:
 		im.warnOfUnlistedSubscriptions(err)
 	default:

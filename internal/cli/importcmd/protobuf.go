@@ -46,10 +46,7 @@ func (im *importer) asProtobuf(e client.Event) (*client.Event, error) {
 func (im *importer) loadSchemas() error {
 	im.protobuf.messages = map[typeVersion]*schema.Message{}
 	all, _, err := im.server.Resources(im.ctx, resource.KindSchema)
-	switch client.CodeOf(err) {
-	case client.CodeUnsupported: // the server has no schemas
-		return nil
-	case client.CodeForbidden:
+	if client.CodeOf(err) == client.CodeForbidden {
 		im.app.NoteAbove(im.progress, "warning: cannot check lines against earlier Protobuf events without permission to list schemas; "+
 			"lines of an edited file may be imported twice")
 		return nil

@@ -47,8 +47,8 @@ func (im *importer) isNewStream(key string) (bool, error) {
 	return head.Revision == 0, err
 }
 
-// start starts a line's append. Older servers and Kafka-backed topics cannot start a stream above revision 1, so it
-// waits for the result of such an append until one has succeeded, and falls back to an ordinary append.
+// start starts a line's append. A Kafka-backed topic cannot start a stream above revision 1, so it waits for the
+// result of such an append until one has succeeded, and falls back to an ordinary append.
 func (im *importer) start(l *parsedLine, expect client.Expect, options []client.AppendOption) *client.Pending {
 	a := l.append(im.topic, expect)
 	if l.startsStream && expect == client.Any() {

@@ -149,7 +149,7 @@ func (im *importer) checkEvents(
 	}
 	r, err := im.server.CheckEvents(im.ctx, q)
 	switch client.CodeOf(err) {
-	case client.CodeUnsupported, client.CodeForbidden: // an older server, or a caller who may not read the topic
+	case client.CodeForbidden: // the caller may not read the topic
 		im.unchecked.Store(true)
 		return nil, nil
 	case client.CodeTooLarge: // the append reports the line

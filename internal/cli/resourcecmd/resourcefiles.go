@@ -17,14 +17,12 @@ import (
 type attachments struct {
 	files []client.Declarations
 	known map[string]bool
-	// aliases maps the names under which older servers look for imports to the attached files.
-	aliases map[string]string
 }
 
 // collectAttachments reads the files that the given resource files reference. It skips resource files that cannot be
 // parsed, because the server reports those errors.
 func collectAttachments(texts []client.Declarations) (attachments, error) {
-	a := attachments{known: map[string]bool{}, aliases: map[string]string{}}
+	a := attachments{known: map[string]bool{}}
 	for _, t := range texts {
 		all, err := resource.Read(resource.File{Name: t.Name, Text: t.Text})
 		if err != nil {
@@ -36,7 +34,6 @@ func collectAttachments(texts []client.Declarations) (attachments, error) {
 			}
 		}
 	}
-	a.addAliases()
 	return a, nil
 }
 

@@ -356,7 +356,7 @@ func (c *DeleteCmd) Run(a *command.App) error {
 	if client.CodeOf(err) == client.CodeUnavailable && !c.Force {
 		return err // the deletion would wait for the timeout again
 	}
-	// An older server has no plans, so any other failure only suppresses the warnings.
+	// Any other failure of the plan only suppresses the warnings. The deletion reports its own.
 	isRoutine := func(note string) bool { return !strings.HasPrefix(note, resource.DeletionWarning) }
 	printNotes(a, c.Kind, c.Name, slices.DeleteFunc(plan.Notes, isRoutine))
 	if err := server.DeleteResource(a.Ctx, c.Kind, c.Name, applyOptions(false, c.Force, c.Expect)...); err != nil {

@@ -108,9 +108,6 @@ func (c *schemasDraftCmd) Run(a *command.App) error {
 // addProtobufDescriptors looks up the Protobuf message types that the topic's handlers declare for its events.
 func addProtobufDescriptors(a *command.App, server *client.Client, topic string, types map[string]*typeDraft) error {
 	described, err := server.DescribedEvents(a.Ctx, topic)
-	if client.CodeOf(err) == client.CodeUnsupported {
-		return nil // older servers do not support the call
-	}
 	for i, e := range described {
 		d := types[e.Type]
 		if d == nil {
