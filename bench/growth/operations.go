@@ -7,8 +7,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -53,7 +51,6 @@ func dataSets(rows int) []dataSet {
 			{name: "add an index", run: addIndex, after: plain},
 			{name: "add search", run: defineAccounts(", search: [name]"), after: plain},
 			{name: "drop a view", run: dropView("accounts"), after: plain},
-			{name: "add checksums", before: removeChecksums, run: eraseLastRow},
 			{name: "query a new node", before: join, run: queryJoined, after: leave, alone: true, busy: true},
 		}},
 		{"events", rows, storePositions, []operation{{name: "expire one segment", run: expireSegment}}},
@@ -120,24 +117,6 @@ func addIndex(ctx context.Context, s *subject) error {
 		return err
 	}
 	return s.awaitIndex(ctx, "select key from accounts where name = ''")
-}
-
-// removeChecksums restarts the node with the files that release 0.5 would have left.
-func removeChecksums(ctx context.Context, s *subject) error {
-	s.stop()
-	files, _ := filepath.Glob(filepath.Join(s.dir, "data", "views", "*.sums"))
-	if len(files) != 1 {
-		return fmt.Errorf("found the checksum files %q, want one", files)
-	}
-	if err := os.Remove(files[0]); err != nil {
-		return err
-	}
-	return s.start(ctx, s.node)
-}
-
-// eraseLastRow waits for a receipt, which waits until every page has a checksum.
-func eraseLastRow(ctx context.Context, s *subject) error {
-	return s.erase(ctx, "account", client.EraseOptions{Now: true}, key(s.size-1-s.round))
 }
 
 func join(ctx context.Context, s *subject) (err error) {
