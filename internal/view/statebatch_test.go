@@ -19,8 +19,8 @@ import (
 // stateRequests counts the requests for states between the nodes.
 type stateRequests struct {
 	batches, singles atomic.Int64
-	// legacy makes owners answer as in release 0.5, and blocked makes them unavailable.
-	legacy, blocked atomic.Bool
+	// tooLarge makes owners refuse batches for their size, and blocked makes them unavailable.
+	tooLarge, blocked atomic.Bool
 }
 
 func (r *stateRequests) admit(method string) error {
@@ -28,8 +28,8 @@ func (r *stateRequests) admit(method string) error {
 	case strings.HasSuffix(method, "_state"):
 		r.singles.Add(1)
 	case method != "entity.states":
-	case r.legacy.Load():
-		return errs.New(errs.Unsupported, "unknown method")
+	case r.tooLarge.Load():
+		return errs.New(errs.TooLarge, "too large")
 	case r.blocked.Load():
 		return errs.New(errs.Unavailable, "blocked")
 	default:
@@ -140,18 +140,18 @@ func TestMissesAreBatched(t *testing.T) {
 	for _, test := range []struct {
 		name       string
 		stateBytes int
-		legacy     bool
+		tooLarge   bool
 		batches    int64
 		singles    int64
 	}{
 		{name: "small states", batches: 2},
 		{name: "large states", stateBytes: 40 << 10, batches: 6},
-		{name: "owner of release 0.5", legacy: true, singles: 2 * entities},
+		{name: "refused batches", tooLarge: true, singles: 2 * entities},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			withCluster(t, 3, func(t *testing.T, c *cluster) {
 				c.PinLeader(1)
-				c.requests.legacy.Store(test.legacy)
+				c.requests.tooLarge.Store(test.tooLarge)
 				kind := accounts(0, 0, 1)
 				kind.Fold = func(_ account, e deposited) account {
 					if e.N == 7 {
@@ -305,7 +305,7 @@ func (m *sumModel) disturb() {
 	case choice == 0: // a transfer may be refused while another is in progress
 		_ = m.db.TransferShard(m.t.Context(), 1, m.members[m.random.IntN(3)].Name)
 	case choice == 1:
-		m.requests.legacy.Store(m.random.IntN(3) == 0)
+		m.requests.tooLarge.Store(m.random.IntN(3) == 0)
 	case choice == 2 && exists:
 		m.must(m.eraseNow("account", key))
 		delete(m.sums, key)
