@@ -59,8 +59,7 @@ func serverFields() []Field {
 			Reason: "free space is checked twice per second; at 200 MiB/s, the default leaves room for the writes between two checks, the next segment and a clean shutdown. A percentage would waste gigabytes on a large disk"},
 			func(c *Config) *int64 { return &c.MinFreeDisk }),
 		text(Field{Name: "compress_after", Kind: Text, Default: compressAuto, Range: "auto, never, or a duration such as 12h or 30d",
-			Help: "age at which sealed segments are compressed. With auto, it is 7d, but a cluster that was upgraded from a release " +
-				"without compression waits until a node has a duration. The first compressed segment raises the feature level to 9",
+			Help:   "age at which sealed segments are compressed. With auto, it is 7d",
 			Reason: "recent events are read most often, and scattered reads of compressed events take more CPU"},
 			func(c *Config) *string { return &c.CompressAfter }),
 		duration(Field{Name: "erase_every", Default: "0s", Range: "0s, or 1s to 28d",
