@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
@@ -16,19 +17,10 @@ import (
 // inputTimeout limits the wait for the record of an input, so that its shard cannot block the erasures of another.
 const inputTimeout = time.Second
 
-// inputsOf returns a record's inputs. That of a copy from release 0.5 is zero.
-func inputsOf(e *event.Erasure) []event.ErasureInput {
-	isCopy := e.Tombstone != "" && (e.Cause == event.CauseCopy || e.Cause == event.CauseUnknown)
-	if isCopy && len(e.Inputs) == 0 {
-		return []event.ErasureInput{{}}
-	}
-	return e.Inputs
-}
-
 // addInputs adds the inputs of an earlier record to e.
 func addInputs(e, earlier *event.Erasure) {
-	e.Inputs = slices.Clone(inputsOf(e))
-	for _, input := range inputsOf(earlier) {
+	e.Inputs = slices.Clone(olddata.InputsOf(e))
+	for _, input := range olddata.InputsOf(earlier) {
 		if !slices.Contains(e.Inputs, input) {
 			e.Inputs = append(e.Inputs, input)
 		}
@@ -115,9 +107,9 @@ func (t *tracer) inheritInCopy(ctx context.Context, log logReader, e *event.Eras
 // deletion does not replace a request. If an input is unavailable, the result is the newest record, which never
 // overstates the progress.
 func (t *tracer) reported(ctx context.Context, e *event.Erasure) (_ event.Erasure, isRequest bool) {
-	if e.IsRequest() || len(inputsOf(e)) == 0 {
+	if e.IsRequest() || len(olddata.InputsOf(e)) == 0 {
 		own := receipt.Record{Erasure: *e}.Described().Erasure
-		return own, causeOf(&own) != event.CauseDeletion
+		return own, olddata.CauseOf(&own) != event.CauseDeletion
 	}
 	requests, known := t.requestsIn(ctx, e)
 	if !known {
@@ -153,7 +145,7 @@ func shareProgress(earlier, newest *event.Erasure) {
 func (t *tracer) requestsIn(ctx context.Context, e *event.Erasure) (requests []receipt.Record, known bool) {
 	t.path = append(t.path, e.Topic)
 	defer func() { t.path = t.path[:len(t.path)-1] }()
-	for i, input := range inputsOf(e) {
+	for i, input := range olddata.InputsOf(e) {
 		if i > 0 && input.Topic == "" || slices.Contains(t.path, input.Topic) {
 			continue
 		}

@@ -7,10 +7,11 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
-// cause returns the cause to record. A node of release 0.5 sends none.
+// cause returns the cause to record.
 func (q *eraseRequest) cause() event.ErasureCause {
 	switch {
 	case !q.Erase:
@@ -74,7 +75,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	}
 	q.rescheduled = sameEvents && q.onlyReschedules(before)
 	if q.rescheduled {
-		e.Cause = causeOf(before)
+		e.Cause = olddata.CauseOf(before)
 		e.Anchor, e.AnchorOffset = before.Anchor, before.AnchorOffset
 		e.FollowsDeletion = before.FollowsDeletion
 		e.Prior = before.Prior
@@ -110,18 +111,9 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	return err
 }
 
-// causeOf returns the cause of a record that is about to get a deadline. Until then, its absence identifies the
-// deletions of release 0.5.
-func causeOf(e *event.Erasure) event.ErasureCause {
-	if e.Cause == event.CauseUnknown && e.Due.IsZero() {
-		return event.CauseDeletion
-	}
-	return e.Cause
-}
-
 // recordsDeletion reports whether a record's stream has lost events to a deletion that no request covers.
 func recordsDeletion(e *event.Erasure) bool {
-	return e.FollowsDeletion || causeOf(e) == event.CauseDeletion
+	return e.FollowsDeletion || olddata.CauseOf(e) == event.CauseDeletion
 }
 
 // anchorOf returns the recorded time and offset of the first event from a revision on that is not a tombstone, or zero.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
@@ -26,7 +27,7 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d
 	last := map[uint32]event.Erasure{}
 	newest := map[uint32]event.Erasure{}
 	byRepository := map[string]event.Erasure{}
-	q := listRequest{Topic: topic, Limit: maxErasuresPerCall, Coverage: true}
+	q := listRequest{Topic: topic, Limit: maxErasuresPerCall}
 	for {
 		page, err := s.listShards(ctx, q, info.Shards)
 		if err != nil {
@@ -125,7 +126,7 @@ func (w *Worker) reschedule(ctx context.Context, q *eraseRequest) (e event.Erasu
 		return e, 0, nil
 	}
 	e.RowKeysIncomplete = w.lacksRowKeys(ctx, &e, q.keySearch) // it depends on the original cause
-	e.Cause = causeOf(&e)
+	e.Cause = olddata.CauseOf(&e)
 	e.Due = due
 	commit := event.NewErasure(newID(), &e)
 	commit.Streams[0].Expect = event.Expect{Kind: event.Exact, Revision: r.Revision}

@@ -11,14 +11,14 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // A removal records the other keys of a captured row before it hides the events. They come from event.KeyLinks or, for
-// the events of earlier releases, from package fallback. resyncs.go covers the updates that a source has missed.
+// the events of earlier releases, from package olddata. resyncs.go covers the updates that a source has missed.
 //
 // A receipt warns that it may lack one of the row's streams in these cases:
 //
@@ -54,7 +54,7 @@ type keySearch struct {
 	once     sync.Once
 	removed  event.TopicRemoval
 	resyncs  []tableResync
-	unlinked *fallback.KeyUpdates
+	unlinked *olddata.KeyUpdates
 	err      error
 }
 
@@ -84,7 +84,7 @@ func (w *Worker) findRowKeys(ctx context.Context, e *event.Erasure, s *keySearch
 	spec := streamSpec(e.Topic, e.Key)
 	spec.Stale = true
 	oldest, err := logscan.First(ctx, w.Log.Read, spec)
-	isImportedRow := captured && oldest != nil && fallback.IsImportedEntity(oldest)
+	isImportedRow := captured && oldest != nil && olddata.IsImportedEntity(oldest)
 	if !complete || err != nil || isImportedRow || mayHaveMissedChanges(e.Key, oldest, s.resyncs) {
 		e.RowKeysIncomplete = true
 	}
@@ -105,7 +105,7 @@ func (w *Worker) prepareKeySearch(ctx context.Context, topic string, s *keySearc
 		return err
 	}
 	isLate := func() bool { return !s.deadline.IsZero() && w.Clock.Now().After(s.deadline) }
-	s.unlinked = fallback.NewKeyUpdates(ctx, w.Log.Read, topic, linkedFrom, isLate)
+	s.unlinked = olddata.NewKeyUpdates(ctx, w.Log.Read, topic, linkedFrom, isLate)
 	return nil
 }
 
@@ -159,13 +159,10 @@ func (w *Worker) eachCoverage(ctx context.Context, prefix string, visit func(str
 	}
 }
 
-// lacksRowKeys reports whether an earlier removal may have hidden key updates that its record does not name. Release 0.5
-// and earlier recorded neither the keys nor a cause.
+// lacksRowKeys reports whether an earlier removal may have hidden key updates that its record does not name.
 func (w *Worker) lacksRowKeys(ctx context.Context, before *event.Erasure, s *keySearch) bool {
-	if before.RowKeysIncomplete || before.Cause != event.CauseUnknown || before.Event != "" {
-		return before.RowKeysIncomplete
-	}
-	return w.mayBeCaptured(ctx, before.Topic, s)
+	return before.RowKeysIncomplete ||
+		olddata.IsUnexplained(before.Cause, before.Event) && w.mayBeCaptured(ctx, before.Topic, s)
 }
 
 // mayBeCaptured reports whether a topic has a table definition or entities from Committed, or whether that cannot be

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/retention/receipt"
 )
 
@@ -171,7 +172,7 @@ func (d *Deletions) add(f *receipt.Record) {
 	d.Recorded = true
 	d.KeyedEvents = d.KeyedEvents || f.Event != "" && f.Key != ""
 	d.KeylessEvents = d.KeylessEvents || f.Event != "" && f.Key == ""
-	for _, input := range inputsOf(&f.Erasure) {
+	for _, input := range olddata.InputsOf(&f.Erasure) {
 		if d.inputs == nil {
 			d.inputs = map[string][]string{}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 )
 
 // The cause of a record that the restored logs lack determines whether it is repeated:
@@ -51,7 +52,7 @@ func newErasure(c *repository.Erasure) Erasure {
 }
 
 // PossiblyDeletion reports whether the record may be a deletion that has acquired a deadline.
-func (e *Erasure) PossiblyDeletion() bool { return e.Cause == event.CauseUnknown && e.Event == "" }
+func (e *Erasure) PossiblyDeletion() bool { return olddata.IsUnexplained(e.Cause, e.Event) }
 
 func (e *Erasure) stream() datadir.UndoneErasure {
 	return datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}

@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 )
 
 // ResyncedAfter reports whether a snapshot of a captured table began after an offset. It does not block.
@@ -17,7 +17,7 @@ func (s *Shard) ResyncedAfter(topic string, offset uint64) (found bool) {
 }
 
 // ExpiredUpTo returns the highest offset that a topic has lost to a retention limit, or 0. The removal precedes end.
-func (s *Shard) ExpiredUpTo(ctx context.Context, removed fallback.Removal, end position.Position) (uint64, error) {
+func (s *Shard) ExpiredUpTo(ctx context.Context, removed olddata.Removal, end position.Position) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
 	if err := s.followRecords(ctx, end); err != nil {
@@ -37,7 +37,7 @@ func (s *Shard) ExpiredUpTo(ctx context.Context, removed fallback.Removal, end p
 }
 
 // inferRemoval returns the offset that the leader has yet to record as coverage.Inferred, or 0.
-func (s *Shard) inferRemoval(ctx context.Context, removed fallback.Removal) (uint64, error) {
+func (s *Shard) inferRemoval(ctx context.Context, removed olddata.Removal) (uint64, error) {
 	term, err := s.log.Feed.RemovalTerm(ctx, s.number)
 	if err != nil {
 		return 0, err
@@ -50,7 +50,7 @@ func (s *Shard) inferRemoval(ctx context.Context, removed fallback.Removal) (uin
 	if err != nil {
 		return 0, err
 	}
-	return fallback.RemovedByPolicy(log, removed.TopicRemoval, removed.HadPolicy)
+	return olddata.RemovedByPolicy(log, removed.TopicRemoval, removed.HadPolicy)
 }
 
 // newestRecord returns the newest record of a stream, or an empty one.

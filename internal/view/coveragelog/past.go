@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -106,7 +106,7 @@ func (s *Shard) lostSpans(ctx context.Context) ([]coverage.Span, error) {
 	for _, f := range placement.Forks {
 		if f.Forked == 0 {
 			at := position.Position{Shard: s.number, History: placement.History, Offset: f.Offset}
-			f.Recorded, f.Forked, err = fallback.ForkTimes(ctx, s.read, at)
+			f.Recorded, f.Forked, err = olddata.ForkTimes(ctx, s.read, at)
 			if err != nil {
 				return nil, err
 			}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/tables"
 )
@@ -67,7 +67,7 @@ func (r *runner) watchExpiry(ctx context.Context, m member, end position.Positio
 	var upTo uint64
 	if i >= 0 {
 		topic, _ := r.o.Meta.Resource(resource.KindTopic, m.Plan.Topic)
-		upTo, err = m.Capture.Coverage.ExpiredUpTo(ctx, fallback.Removal{
+		upTo, err = m.Capture.Coverage.ExpiredUpTo(ctx, olddata.Removal{
 			TopicRemoval: removal.Topics[i], TrimmedUpTo: max(removal.Offset, 1) - 1,
 			HadPolicy: topic.HadRetention(), HadLimit: topic.HadRetentionLimit(),
 		}, end)

@@ -5,11 +5,11 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
-	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/event/olddata"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Releases up to 0.5 do not record why they remove events. Package fallback infers that, and the next leader stores the
+// Releases up to 0.5 do not record why they remove events. Package olddata infers that, and the next leader stores the
 // result.
 
 // needsFallback reports whether an earlier release may have removed events since the causes were last recorded.
@@ -22,7 +22,7 @@ func (s *ShardLosses) infer(removed event.TopicRemoval) (uint64, error) {
 	if !s.needsFallback() {
 		return 0, nil
 	}
-	return fallback.RemovedByPolicy(s.log, removed, s.hadPolicy(removed.Topic))
+	return olddata.RemovedByPolicy(s.log, removed, s.hadPolicy(removed.Topic))
 }
 
 func (s *ShardLosses) hadPolicy(topic string) bool {
