@@ -8,7 +8,6 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
@@ -60,9 +59,6 @@ func (s *session) flush(ctx context.Context) error {
 // flush, it need not wait for the watermarks, and it fails early if the backup is failing.
 func (s *session) drain(ctx context.Context) error {
 	_, err := methodDrain.Send(ctx, s.server.leader(coordinatorShard), &gestav1.ListBackupsRequest{Name: s.resource.Name})
-	if errs.CodeOf(err) == errs.Unsupported { // the coordinator runs an older release
-		return s.flush(ctx)
-	}
 	return err
 }
 

@@ -71,7 +71,7 @@ type Report struct {
 	// Erasures covers the log through End or, if End is nil, through the offset ErasuresThrough.
 	Erasures        []event.Erasure `json:"erasures,omitempty"`
 	ErasuresThrough uint64          `json:"erasures_through,omitempty"`
-	// Owners is nil unless the request has OwnersAfter. Release 0.5 never sets it.
+	// Owners is nil unless the request has OwnersAfter.
 	Owners *OwnerReport `json:"owners,omitempty"`
 	// The log's sealed segments are the first Unchanged ones of the coordinator's list, followed by Sealed.
 	Unchanged int             `json:"unchanged,omitempty"`

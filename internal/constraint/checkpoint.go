@@ -28,13 +28,12 @@ type checkpoint struct {
 	Checked uint64 `json:"checked,omitempty"`
 	// Failed lists the checked keys whose values could not be computed.
 	Failed []string `json:"failed,omitempty"`
-	// Resolved has, by constraint.prefix, a position up to which the shared claims have no duplicates left. Release 0.5
-	// drops it.
+	// Resolved has, by constraint.prefix, a position up to which the shared claims have no duplicates left.
 	Resolved map[string]position.Position `json:"resolved,omitempty"`
 }
 
 // int64TextSuffix ends the basis if the claims may depend on the text of a 64-bit integer, which was only a number in
-// release 0.5. It is part of the basis so that 0.5 also starts over after a rollback.
+// release 0.5. A checkpoint of that release lacks it, so the affected constraints are built again.
 const int64TextSuffix = ", int64 text"
 
 // isComplete reports whether the pass has recorded the values of all entities.

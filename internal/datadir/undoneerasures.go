@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// RestoredOwnersName is the file that holds Undone.Owners. It is separate because a node of release 0.5 removes
-// restoredName without repeating them. They then wait for the first start of a later release.
+// RestoredOwnersName is the file that holds Undone.Owners. It can exist without restoredName, if release 0.5 has started
+// the restored directory. The requests then wait for the first start of a later release.
 const RestoredOwnersName = "restored-owners"
 
 // UndoneErasure identifies the events of an erasure that a restore has undone.

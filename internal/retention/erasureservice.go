@@ -396,10 +396,6 @@ func fanOutToLeaders[Q any](
 		}
 		all, missing = nil, slices.Clone(shards)
 		for _, some := range answers {
-			if len(some) == 0 || some[0].Listed == nil { // an earlier release, which may have covered any shard
-				all, missing = append(all, some...), nil
-				continue
-			}
 			all = append(all, some[1:]...)
 			missing = slices.DeleteFunc(missing, func(n uint32) bool { return slices.Contains(some[0].Listed, n) })
 		}

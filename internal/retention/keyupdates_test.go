@@ -246,8 +246,8 @@ func (x *capture) expectListedWarning() {
 	defer x.w.parent.workers.add(x.w)()
 	s := NewErasures(x.w.parent, ErasureOptions{})
 	all, err := s.handleList(x.t.Context(), listRequest{Topic: "t", Limit: defaultPage, Reported: true})
-	if err != nil || len(all) != 1 || !all[0].RowKeysIncomplete {
-		x.t.Errorf("got %+v, %v; want one erasure with incomplete keys", all, err)
+	if err != nil || len(all) != 2 || !all[1].RowKeysIncomplete {
+		x.t.Errorf("got %+v, %v; want the shards, and one erasure with incomplete keys", all, err)
 	}
 }
 

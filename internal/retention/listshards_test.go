@@ -21,10 +21,9 @@ func TestListingWaitsForEveryShard(t *testing.T) {
 		want   int
 		code   errs.Code
 	}{
-		"both leaders respond":     {rounds: [][]peer.Result[peer.Raw]{{first, second}}, want: 2},
-		"a leader is starting":     {rounds: [][]peer.Result[peer.Raw]{{first, starting}, {first, unreachable}, {first, second}}, want: 2},
-		"a leader is unreachable":  {rounds: [][]peer.Result[peer.Raw]{{first, unreachable}}, code: errs.NoLeader},
-		"an earlier release leads": {rounds: [][]peer.Result[peer.Raw]{{first, {Response: []byte(`[{"Shard":2}]`)}}}, want: 2},
+		"both leaders respond":    {rounds: [][]peer.Result[peer.Raw]{{first, second}}, want: 2},
+		"a leader is starting":    {rounds: [][]peer.Result[peer.Raw]{{first, starting}, {first, unreachable}, {first, second}}, want: 2},
+		"a leader is unreachable": {rounds: [][]peer.Result[peer.Raw]{{first, unreachable}}, code: errs.NoLeader},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
@@ -34,7 +33,7 @@ func TestListingWaitsForEveryShard(t *testing.T) {
 					round = min(round+1, len(c.rounds)-1)
 					return c.rounds[round]
 				}})
-				all, err := s.listShards(t.Context(), listRequest{Topic: "people", Coverage: true}, []uint32{1, 2})
+				all, err := s.listShards(t.Context(), listRequest{Topic: "people"}, []uint32{1, 2})
 				if len(all) != c.want || errs.CodeOf(err) != c.code {
 					t.Errorf("%d erasures, %v", len(all), err)
 				}

@@ -47,15 +47,14 @@ type logState struct {
 
 // Reasons why no more of a topic's events can be deleted.
 const (
-	ReasonKeepsEverything   = "keeps everything"
-	ReasonLimitNotReached   = "limit not reached"
-	ReasonNewPolicy         = "rule is new"
-	ReasonClockUntrusted    = "clock is not steady"
-	ReasonDedupWindow       = "ids are remembered"
-	ReasonNewerEvents       = "segment has newer events"
-	ReasonRecentSegment     = "segment was written in the last minute"
-	ReasonUpgradeIncomplete = "cluster upgrade is incomplete"
-	reasonBlockedBy         = "held back by " // followed by the name of the blocker
+	ReasonKeepsEverything = "keeps everything"
+	ReasonLimitNotReached = "limit not reached"
+	ReasonNewPolicy       = "rule is new"
+	ReasonClockUntrusted  = "clock is not steady"
+	ReasonDedupWindow     = "ids are remembered"
+	ReasonNewerEvents     = "segment has newer events"
+	ReasonRecentSegment   = "segment was written in the last minute"
+	reasonBlockedBy       = "held back by " // followed by the name of the blocker
 )
 
 // deletable returns the number of leading segments in which a topic's policy keeps no events, and the reason why it
@@ -157,11 +156,11 @@ type trimPlan struct {
 
 // Blocker is a reader that blocks the deletion of expired or superseded events.
 type Blocker struct {
-	// Kind is subscription or source. Older releases also report topics.
+	// Kind is subscription or source.
 	Kind  string `json:"kind"`
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
-	// Topic names the topic whose expired events are blocked. Older releases leave it empty.
+	// Topic names the topic whose expired events are blocked.
 	Topic string `json:"topic,omitempty"`
 	// CompactedTopic is set instead of Topic if the topic's compaction is blocked, in which case the size is not
 	// reported.

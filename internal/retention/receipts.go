@@ -21,7 +21,7 @@ type listRequest struct {
 	Keys  []string `json:",omitempty"`
 	After string   `json:",omitempty"`
 	Limit int
-	// Coverage asks for a result that names the shards which the node has listed.
+	// Coverage is always sent, because a node of release 0.7 would otherwise omit the shards that it has listed.
 	Coverage bool `json:",omitempty"`
 	// Reported asks for the erasures that the receipts describe, instead of the newest records.
 	Reported bool `json:",omitempty"`
@@ -41,7 +41,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	if q.GetLimit() > maxPage || len(q.GetKeys()) > maxErasuresPerCall {
 		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
-	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage), Coverage: true}
+	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage)}
 	p.Reported = true
 	all, next, err := s.listPage(ctx, p)
 	if len(all) == 0 && missing != nil {
@@ -83,7 +83,7 @@ func (s *Erasures) listPage(ctx context.Context, q listRequest) (page []receipt.
 
 // eachRecord visits a topic's records, or those of the given keys, until visit returns false.
 func (s *Erasures) eachRecord(ctx context.Context, topic string, keys []string, visit func(*receipt.Record) bool) error {
-	q := listRequest{Topic: topic, Keys: keys, Limit: defaultPage, Coverage: true}
+	q := listRequest{Topic: topic, Keys: keys, Limit: defaultPage}
 	for {
 		page, next, err := s.listPage(ctx, q)
 		for i := range page {
@@ -101,6 +101,7 @@ func (s *Erasures) eachRecord(ctx context.Context, topic string, keys []string, 
 // listShards lists the erasures of all nodes. It needs the leader of each given shard, because a partial list would
 // deny that an erasure exists.
 func (s *Erasures) listShards(ctx context.Context, q listRequest, shards []uint32) ([]receipt.Record, error) {
+	q.Coverage = true
 	all, missing, err := fanOutToLeaders(ctx, s, methodList, q, s.handleList, shards)
 	if len(missing) > 0 {
 		err = errs.New(errs.NoLeader, "cannot list the erasures of topic %s because shard %d has no reachable leader; retry", q.Topic, missing[0])
@@ -108,16 +109,12 @@ func (s *Erasures) listShards(ctx context.Context, q listRequest, shards []uint3
 	return all, err
 }
 
-// handleList lists the erasures of the shards that this node leads. It returns at least one more than the limit if
-// there is a next page.
+// handleList lists the erasures of the shards that this node leads, after a first result that names those shards. It
+// returns at least one more than the limit if there is a next page.
 func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []receipt.Record, err error) {
-	if q.Coverage {
-		all = []receipt.Record{{Listed: []uint32{}}}
-	}
+	all = []receipt.Record{{Listed: []uint32{}}}
 	for _, w := range s.r.workers.all() {
-		if q.Coverage {
-			all[0].Listed = append(all[0].Listed, w.Number)
-		}
+		all[0].Listed = append(all[0].Listed, w.Number)
 		some, err := w.list(ctx, &q)
 		if err != nil {
 			return nil, err

@@ -16,7 +16,7 @@ type scanCheckpoint struct {
 	Spares  int           `json:"spares,omitempty"`
 	After   time.Duration `json:"after,omitempty"`
 	// Released is the offset that releaseTombstones has reached. It is valid under any policy and after a restore,
-	// because the cancellations precede the checkpoint in the log. Release 0.5 drops it.
+	// because the cancellations precede the checkpoint in the log.
 	Released uint64 `json:"released,omitempty"`
 }
 

@@ -181,7 +181,7 @@ func TestRepairOfUncommittedSegment(t *testing.T) {
 // TestRepairWaits covers peers that cannot provide the dependencies, and a group that was recreated without this
 // replica. The error must identify the corruption, and the directory must be unchanged.
 func TestRepairWaits(t *testing.T) {
-	for _, peers := range []func(Peers) Peers{func(p Peers) Peers { return legacyPeers{p} }, func(p Peers) Peers { return excludingPeers{p} }} {
+	for _, peers := range []func(Peers) Peers{func(p Peers) Peers { return silentPeers{p} }, func(p Peers) Peers { return excludingPeers{p} }} {
 		g, m, cause := removedOnPeers(t, 0, false)
 		s := g.scrub(m)
 		s.Peers = peers(s.Peers)
@@ -196,10 +196,10 @@ func TestRepairWaits(t *testing.T) {
 	}
 }
 
-// legacyPeers list their segments but offer no manifests, like earlier releases.
-type legacyPeers struct{ Peers }
+// silentPeers list their segments but offer no manifests.
+type silentPeers struct{ Peers }
 
-func (legacyPeers) Offers(context.Context, uint32) (map[uint64]Manifest, error) { return nil, nil }
+func (silentPeers) Offers(context.Context, uint32) (map[uint64]Manifest, error) { return nil, nil }
 
 // excludingPeers are peers whose group does not include the caller.
 type excludingPeers struct{ Peers }

@@ -399,7 +399,7 @@ func TestUnfinishedRequestEndsBeforeStart(t *testing.T) {
 	})
 }
 
-// TestWaitingRequestCoversOnlyRestoredEvents hides the requests from the first start, because release 0.5 ignores them.
+// TestWaitingRequestCoversOnlyRestoredEvents hides the requests from the first start, as if release 0.5 had made it.
 func TestWaitingRequestCoversOnlyRestoredEvents(t *testing.T) {
 	withOwners(t, func(w *testEnv, s *server) {
 		s.putBy("orders", "old", "ann")

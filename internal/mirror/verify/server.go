@@ -126,12 +126,12 @@ func (s *Server) forward(
 		"restarted; verify again", q.GetRun(), q.GetName()).With("field", "run")
 	if q.GetRun() == "" {
 		failure = errs.New(errs.Unavailable, "the node that stores the SQLite file of subscription %s is unreachable "+
-			"or runs an older version", q.GetName())
+			"or still starting; retry", q.GetName())
 	}
 	var err error = failure
 	for _, a := range methodVerify.Broadcast(ctx, s.opts.CallPeers, q) {
 		switch errs.CodeOf(a.Err) {
-		case errs.Unsupported:
+		case errs.Unsupported: // a node that is starting has yet to register the method
 		case errs.Unavailable, errs.UnknownOutcome: // may come from an unrelated node, so any other result has priority
 			if err == error(failure) {
 				err = errs.New(errs.Unavailable, "%w", a.Err)

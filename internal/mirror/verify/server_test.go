@@ -55,7 +55,7 @@ func newCluster(t *testing.T) *cluster {
 				var mux peer.Mux
 				c.nodes[1-i].ServePeers(&mux)
 				resp, err := mux.Serve(ctx, method, body)
-				return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unsupported, "an older node")}, {Response: resp, Err: err}}
+				return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unsupported, "a starting node")}, {Response: resp, Err: err}}
 			},
 		})
 		t.Cleanup(c.nodes[i].Close)

@@ -11,8 +11,7 @@ import (
 )
 
 // A record is open while it is pending or a failed repetition. The checkpoint is a position that precedes the newest
-// event of every open record. Only a later event can open a record, so a checkpoint stays valid after a restore, and
-// while release 0.5, which ignores it, executes requests.
+// event of every open record. Only a later event can open a record, so a checkpoint stays valid after a restore.
 
 const (
 	checkpointKey = "checkpoint"

@@ -24,7 +24,7 @@ type coverage struct {
 	Outputs []string `json:"outputs,omitzero"`
 	// TypeConflict is the result of Options.TypeConflict.
 	TypeConflict string `json:"type_conflict,omitempty"`
-	// NewestRemovals has, by shard, what the views of the topic's events must apply; see eventviews.go. Release 0.6 drops it.
+	// NewestRemovals has, by shard, what the views of the topic's events must apply; see eventviews.go.
 	NewestRemovals map[uint32]receipt.RemovalMark `json:"newest_removals,omitempty"`
 }
 

@@ -24,7 +24,7 @@ func (s *Service) markEventViews(topic string, holders []receipt.Holder) {
 	}
 }
 
-// markOldEventViews does the same for a record's copies that release 0.6 has written or rewritten. Only the reason shows
+// markOldEventViews does the same for a record's copies that release 0.6 has written. Only the reason shows
 // for which topic such a view is named. Suppose that an ownership has the topics a and b, and b is derived from a. A view
 // of b is then named for each, and applying the removals of b does not clear it of the removed events of a.
 func (s *Service) markOldEventViews(topic string, copies []receipt.Holder) {
@@ -85,7 +85,6 @@ func (s *Service) withoutUpdatedViews(
 		}
 	}
 	updated := s.Erasures.UpdatedViews(ctx, topic, pending, marks)
-	// The record keeps the reason of release 0.6, so that markOldEventViews can restore a mark that a node has dropped.
 	reason := "may have data from removed events of topic " + topic + " until every node has cleared it from the view's " +
 		"files; see gesta views describe"
 	for _, h := range holders {

@@ -33,7 +33,7 @@ func TestStoredViewOfEventsIsRecognized(t *testing.T) {
 			named   bool
 		}{
 			{"another reason", []string{oldReason, "reworded"}, false},
-			{"rewritten by release 0.6", []string{mark, ""}, false},
+			{"written by release 0.6", []string{mark, ""}, false},
 			{"named for another topic", []string{mark, "", "from topic article", "from topic follow"}, true},
 		} {
 			data := json.RawMessage(strings.NewReplacer(c.changes...).Replace(stored))

@@ -50,7 +50,6 @@ type record struct {
 	// Stalled names the subscriptions that were not delivering when a search ended.
 	Stalled []string `json:"stalled,omitempty"`
 	// Former has the deletions that earlier requests have covered, in topics that the newest one does not search.
-	// Release 0.5 drops it.
 	Former  []search `json:"former,omitempty"`
 	Request request  `json:"request"`
 
@@ -79,7 +78,7 @@ type request struct {
 	Now      bool     `json:"now,omitempty"`
 	Searches []search `json:"searches"`
 	// Unscheduled counts the first batches, from earlier requests, whose copies have yet to get this one's deadline.
-	// Delayed has the topics that have missed it so far. Release 0.5 drops both.
+	// Delayed has the topics that have missed it so far.
 	Unscheduled int              `json:"unscheduled,omitempty"`
 	Delayed     []receipt.Holder `json:"delayed,omitempty"`
 	// Next is the index of the search at which the current pass continues. Found is set if that pass has found anything.
@@ -106,11 +105,11 @@ type search struct {
 	Unchecked string `json:"unchecked,omitempty"`
 	// Deletions is the result of retention.Erasures.ExpediteTopic.
 	Deletions []receipt.Part `json:"deletions,omitempty"`
-	// Oldest is part of that result. Release 0.5 drops it, which makes it unknown.
+	// Oldest is part of that result. It is unknown in the records of release 0.5.
 	Oldest receipt.Oldest `json:"oldest,omitzero"`
-	// Reimport has the sources that may ingest the owner's events again. Release 0.5 drops it.
+	// Reimport has the sources that may ingest the owner's events again.
 	Reimport []string `json:"reimport,omitempty"`
-	// Attribution is set when the search starts, and Coverage when it ends. Release 0.5 drops both.
+	// Attribution is set when the search starts, and Coverage when it ends. The records of release 0.5 lack both.
 	Attribution *attribution `json:"attribution,omitempty"`
 	Coverage    *coverage    `json:"coverage,omitempty"`
 }

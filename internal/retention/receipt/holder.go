@@ -4,7 +4,7 @@ package receipt
 type Holder struct {
 	Kind, Name, Reason string
 	// EventsOf is set only in an owner's record, to the topic from whose events a view computes its rows. The receipt omits
-	// such a view once it has applied the topic's removals. Release 0.6 drops it.
+	// such a view once it has applied the topic's removals. The records of release 0.6 lack it.
 	EventsOf string `json:",omitempty"`
 }
 

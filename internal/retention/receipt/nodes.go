@@ -12,7 +12,7 @@ type NodeReport struct {
 	Node string
 	// UpTo is the last removal applied to the files, by shard.
 	UpTo map[uint32]uint64
-	// Checked is the offset up to which each replica has searched its files for erased events. Earlier releases omit it.
+	// Checked is the offset up to which each replica has searched its files for erased events.
 	Checked map[uint32]uint64 `json:",omitempty"`
 	// Sinks lists the sinks' files that may contain erased events.
 	Sinks []Holder `json:",omitempty"`
@@ -34,7 +34,6 @@ func (c *Cluster) replicaHolders(f *Record) (all []Holder) {
 func (f *Record) nodeCopyReason(node string, nodes map[string]NodeReport) string {
 	there, answers := nodes[node]
 	upTo, known := there.UpTo[f.Shard]
-	checked, checks := there.Checked[f.Shard]
 	awaitsRewrite := f.Removal == 0 || upTo < f.Removal
 	switch {
 	case !answers:
@@ -52,10 +51,10 @@ func (f *Record) nodeCopyReason(node string, nodes map[string]NodeReport) string
 			", because the shard batches rewrites to limit its number of small segments"
 	case f.Removal == 0:
 		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
-	case !known || upTo < f.Removal || (checks && checked < f.Recorded):
+	case !known || upTo < f.Removal || there.Checked[f.Shard] < f.Recorded:
 		// Applying the removal does not suffice. Suppose that Ann's first event was compacted, and only the leader has
 		// rewritten its segment. The removal record omits that segment, so a follower reaches UpTo with the event still
-		// on disk, until its own check finds it. An earlier release has no check, and would be named forever.
+		// on disk, until its own check finds it.
 		return "files are being rewritten"
 	}
 	return ""

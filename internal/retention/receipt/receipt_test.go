@@ -49,8 +49,6 @@ var table = []row{
 	listed("replica not open", func(f *Facts) { f.Cluster.Nodes["n1"] = NodeReport{} },
 		"removed", "node n1: being rewritten"),
 	listed("files not checked", func(f *Facts) { f.Record.Recorded = 21 }, "removed", "node n1: being rewritten"),
-	listed("release without the check", func(f *Facts) { f.Cluster.Nodes["n1"] = NodeReport{UpTo: map[uint32]uint64{1: 5}} },
-		"erased"),
 	listed("removed node", func(f *Facts) { f.Cluster.RemovedNodes = []string{"old"} },
 		"erased", "removed_node old: data directory"),
 	listed("SQLite file", func(f *Facts) { f.Cluster.Nodes["n2"] = NodeReport{Sinks: one(HolderFile, "a.db", "vacuum")} },

@@ -21,13 +21,13 @@ type Record struct {
 	Deleted time.Time `json:",omitzero"`
 	// Recorded is the offset of the erasure's newest event in event.Erasures. It is set only in listings.
 	Recorded uint64 `json:",omitempty"`
-	// History is that of the shard's log. It is set only in listings, and not by release 0.5.
+	// History is that of the shard's log. It is set only in listings.
 	History uint64 `json:",omitempty"`
 	// NextBatch is when the shard resumes its rewrites, or zero if none waits. It is set only in listings.
 	NextBatch time.Time `json:",omitzero"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
-	// HasSnapshot is set for an event of a stream that has a snapshot. It is set only in listings, and not by release 0.6.
+	// HasSnapshot is set for an event of a stream that has a snapshot. It is set only in listings.
 	HasSnapshot bool `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see
 	// retention.fanOutToLeaders.

@@ -13,9 +13,9 @@ type ViewProgress struct {
 	UpTo  uint64 `json:"up_to"`
 	// History is that of the log to which UpTo refers, or 0 if it is unknown. A recovery reuses entry indexes.
 	History uint64 `json:"history,omitempty"`
-	// AnyTopicUpTo replaces Shard and UpTo if Topic is empty. Release 0.5 ignores it.
+	// AnyTopicUpTo replaces Shard and UpTo if Topic is empty.
 	AnyTopicUpTo map[uint32]uint64 `json:"any_topic_up_to,omitempty"`
-	// FromEvents is set unless the table has states, which outlast their events. Release 0.6 never sets it.
+	// FromEvents is set unless the table has states, which outlast their events.
 	FromEvents bool `json:"from_events,omitempty"`
 }
 
