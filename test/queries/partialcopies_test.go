@@ -261,9 +261,7 @@ func TestJoinsOfAHealthyHistoryDoNotWarn(t *testing.T) {
 
 // startFormerSource returns a source whose topic has three rows of a source of another name.
 func startFormerSource(t *testing.T) *scriptedSource {
-	s := startScriptedSource(t)
-	s.table.Source = "former"
-	s.addColumns()
+	s := startTableOf(t, "former")
 	s.rows("RowRead", 10, 1, 2, 3)
 	moment()
 	return s
@@ -279,14 +277,13 @@ func (s *scriptedSource) takeOver() {
 
 func TestUnrecordedTakeoverWarnsUntilAResyncEnds(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
-		const cause = "rows of a former source"
 		s := startFormerSource(t)
 		s.takeOver()
 		s.beginRecords()
 		s.closeSpan()
 		before := []string{moment(), "pos:" + s.rows("RowUpdated", 5, 1), moment()}
 		for range 2 {
-			s.wantPresent(cause + ".*gesta sources resync shop")
+			s.wantPresent("on an earlier release; run gesta sources resync shop")
 			s.restart()
 		}
 
@@ -309,7 +306,7 @@ func TestUnrecordedTakeoverWarnsUntilAResyncEnds(t *testing.T) {
 				s.wantCovered(at, totalBalance)
 			}
 			for _, at := range before {
-				s.wantWarning("^view_incomplete: .*"+cause, client.Query{SQL: totalBalance, At: at})
+				s.wantWarning("^view_incomplete: .*rows of a former source", client.Query{SQL: totalBalance, At: at})
 			}
 			s.restart()
 		}

@@ -27,9 +27,12 @@ type scriptedSource struct {
 }
 
 // startScriptedSource defines the table accounts and its view. It writes no records, like release 0.5.
-func startScriptedSource(t testing.TB) *scriptedSource {
+func startScriptedSource(t testing.TB) *scriptedSource { return startTableOf(t, "shop") }
+
+// startTableOf is like startScriptedSource, but the table's definition names the given source.
+func startTableOf(t testing.TB, sourceName string) *scriptedSource {
 	s := &scriptedSource{audience: startAudience(t), record: coverage.Record{Source: "shop"}}
-	s.table = tabledef.Table{Source: "shop", Engine: "postgres", Name: "accounts", Topic: "accounts", Key: []string{"id"}}
+	s.table = tabledef.Table{Source: sourceName, Engine: "postgres", Name: "accounts", Topic: "accounts", Key: []string{"id"}}
 	s.apply("{kind: topic, name: accounts}")
 	s.apply("{kind: source, name: shop, topic: copies, events: {topic: loan}}") // only its name and its pause matter
 	s.addColumns("id", "balance")
