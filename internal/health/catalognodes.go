@@ -23,10 +23,11 @@ A member sends no heartbeats. Other nodes take over its leadership of each shard
 		details: `
 - ~disk~: See [disk_full](#disk_full) and [data_directory_failed](#data_directory_failed).
 - ~cluster~: The node is isolated, is catching up, or has a [stalled](#replica_stalled) or [stopped](#replica_stopped)
-  replica. Do not restart other nodes until it is ready. If a [forced
+  replica. During a rolling upgrade, it may also be rebuilding its views, whose progress ~gesta views list~ shows. Do
+  not restart other nodes until it is ready. If a [forced
   recovery](disaster-recovery.md#the-cluster-has-lost-its-quorum) has replaced its cluster, stop the node.
 - ~starting~: The node is starting, and the reason lists the peers that it waits for. Startup takes longer after a crash
-  or to rebuild an index.
+  or to rebuild an index. After an upgrade, it can wait for [an old member](upgrades.md#a-member-that-never-returns).
 - ~draining~: The node is shutting down.`,
 	}, {
 		code: NodeUnchecked, Kind: "node", Severity: Warning,
