@@ -13,9 +13,3 @@ const (
 	// MaxLevel is the level of this release.
 	MaxLevel = 12
 )
-
-// The levels that package fallback infers.
-const (
-	Cluster     = 1
-	Deployments = 9
-)
