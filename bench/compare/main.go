@@ -25,7 +25,7 @@ import (
 )
 
 // lastRelease is the default base revision.
-const lastRelease = "4a624e5a0"
+const lastRelease = "e67f34024"
 
 type options struct {
 	base, candidate string
