@@ -12,7 +12,7 @@
   <version>1</version>
   <properties>
     <java.version>25</java.version>
-    <gesta.version>0.7.0</gesta.version>
+    <gesta.version>0.8.0</gesta.version>
     <!-- gRPC loads a native library. The JVM warns unless the tests, spring-boot:run and the jar allow that. -->
     <native.access>--enable-native-access=ALL-UNNAMED</native.access>
     <spring-boot.run.jvmArguments>${native.access}</spring-boot.run.jvmArguments>

@@ -32,7 +32,7 @@
     <module>spring</module>
   </modules>
   <properties>
-    <revision>0.7.0</revision>
+    <revision>0.8.0</revision>
     <!-- Applications on Java 17 must be able to upgrade the SDK. -->
     <maven.compiler.release>17</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>

@@ -2,8 +2,8 @@ apiVersion: v2
 name: gesta
 description: A replicated cluster of Gesta, an event-sourcing database
 type: application
-version: 0.7.0
-appVersion: "v0.7.0"
+version: 0.8.0
+appVersion: "v0.8.0"
 kubeVersion: ">=1.30.0-0"
 home: https://github.com/gesta-db/gesta
 sources:

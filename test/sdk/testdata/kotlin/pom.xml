@@ -5,7 +5,7 @@
   <artifactId>kotlin</artifactId>
   <version>1</version>
   <properties>
-    <gesta.version>0.7.0</gesta.version>
+    <gesta.version>0.8.0</gesta.version>
     <kotlin.version>2.5.0</kotlin.version>
     <!-- The daemon would outlive the test. -->
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
