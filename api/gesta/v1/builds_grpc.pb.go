@@ -29,8 +29,8 @@ const (
 //
 // Builds starts the builds of an application. It is the server's part of `start` in the SDKs.
 type BuildsClient interface {
-	// StartBuild checks a build's types and resources together, and applies them atomically. It requires feature level
-	// 10. A refusal changes nothing, and its message names the edit to make.
+	// StartBuild checks a build's types and resources together, and applies them atomically. A refusal changes nothing,
+	// and its message names the edit to make.
 	//
 	// The first response without `waiting_for` follows the apply. The process then attaches its handlers, with
 	// Hello.started. A later response sets `ready`, or the call fails if a new view or constraint stalls. After that, the
@@ -84,8 +84,8 @@ func (c *buildsClient) CheckStart(ctx context.Context, in *CheckStartRequest, op
 //
 // Builds starts the builds of an application. It is the server's part of `start` in the SDKs.
 type BuildsServer interface {
-	// StartBuild checks a build's types and resources together, and applies them atomically. It requires feature level
-	// 10. A refusal changes nothing, and its message names the edit to make.
+	// StartBuild checks a build's types and resources together, and applies them atomically. A refusal changes nothing,
+	// and its message names the edit to make.
 	//
 	// The first response without `waiting_for` follows the apply. The process then attaches its handlers, with
 	// Hello.started. A later response sets `ready`, or the call fails if a new view or constraint stalls. After that, the

@@ -70,7 +70,7 @@ type ListKindsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entity kinds.
 	Kinds []*ServedKind `protobuf:"bytes,1,rep,name=kinds,proto3" json:"kinds,omitempty"`
-	// The nodes that did not report their handlers, because they are unreachable or run an older version.
+	// The nodes that did not report their handlers, because they are unreachable or still starting.
 	UnreachableNodes []string `protobuf:"bytes,2,rep,name=unreachable_nodes,json=unreachableNodes,proto3" json:"unreachable_nodes,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -209,7 +209,7 @@ type AttachedHandler struct {
 	// One of: ready; draining (it is finishing its tasks before it detaches); unresponsive (a task has timed out, so
 	// other handlers are preferred).
 	State string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
-	// The state version that the handler writes. Unset if its node runs a release that does not report it.
+	// The state version that the handler writes.
 	StateVersion *uint32 `protobuf:"varint,7,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
 	// The other state versions that the handler reads.
 	StateReads []uint32 `protobuf:"varint,8,rep,packed,name=state_reads,json=stateReads,proto3" json:"state_reads,omitempty"`

@@ -409,8 +409,7 @@ type QueryResponse struct {
 	// True if the request set `typed`. Set in the first response of each result.
 	Typed bool `protobuf:"varint,7,opt,name=typed,proto3" json:"typed,omitempty"`
 	// The point that the request's `at` resolved to: `time:` with an RFC 3339 time, or `pos:` with a position. Set in the
-	// first response of the result, whose `position` is then the position as of which the query ran. If the request set
-	// `at` and this field is empty, discard the result: an older node may have answered for the present.
+	// first response of the result, whose `position` is then the position as of which the query ran.
 	At            string `protobuf:"bytes,8,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

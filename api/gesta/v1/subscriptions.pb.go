@@ -990,7 +990,7 @@ type SkipEventRequest struct {
 	// none is failing.
 	Lane *uint32 `protobuf:"varint,5,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
 	// Move the event to the dead-letter queue, from which it can be replayed. Requires `lane`, and a subscription with
-	// `order: strict` and `on_error: park_event`. A node that predates this field skips the event instead.
+	// `order: strict` and `on_error: park_event`.
 	Park          bool `protobuf:"varint,6,opt,name=park,proto3" json:"park,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1134,7 +1134,7 @@ func (x *CommandLosses) GetCallerVia() string {
 	return ""
 }
 
-// StateOptions follows the gesta.v1.StateRequest of a forwarded state query. Earlier releases skip it.
+// StateOptions follows the gesta.v1.StateRequest of a forwarded state query.
 type StateOptions struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in the message that follows a forwarded command.

@@ -165,8 +165,8 @@ export const StartBuildResponseSchema: GenMessage<StartBuildResponse> = /*@__PUR
  */
 export const Builds: GenService<{
   /**
-   * StartBuild checks a build's types and resources together, and applies them atomically. It requires feature level
-   * 10. A refusal changes nothing, and its message names the edit to make.
+   * StartBuild checks a build's types and resources together, and applies them atomically. A refusal changes nothing,
+   * and its message names the edit to make.
    *
    * The first response without `waiting_for` follows the apply. The process then attaches its handlers, with
    * Hello.started. A later response sets `ready`, or the call fails if a new view or constraint stalls. After that, the

@@ -268,8 +268,7 @@ export type QueryResponse = Message<"gesta.v1.QueryResponse"> & {
 
   /**
    * The point that the request's `at` resolved to: `time:` with an RFC 3339 time, or `pos:` with a position. Set in the
-   * first response of the result, whose `position` is then the position as of which the query ran. If the request set
-   * `at` and this field is empty, discard the result: an older node may have answered for the present.
+   * first response of the result, whose `position` is then the position as of which the query ran.
    *
    * @generated from field: string at = 8;
    */
