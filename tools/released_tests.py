@@ -1,18 +1,16 @@
-"""Runs the tests and examples of earlier releases against the current SDKs and server. `tools/sdk releases` starts it.
+"""Runs the tests and examples of the previous release against the current SDKs and server, for `tools/sdk previous`.
 
-Each release is extracted from the Git history into bin/.sdk/releases, where its SDKs are replaced with the current
+The release is extracted from the Git history into bin/.sdk/releases, where its SDKs are replaced with the current
 ones. A test is not run if it and the files that it uses are unchanged, because the current tests then cover it.
 Java's tests are compiled together, and always run.
 
 test/compat/testdata/RELEASE/differences/LANGUAGE.txt lists the tests that are meant to fail. Each paragraph is a
 comment with the reason, followed by one test per line. The check fails if another test fails, or a listed one does not.
 A Go test file that no longer compiles inside its package is listed by its path. Skipped tests are printed, not counted.
-A test with a race of its own cannot be listed, because it usually passes. differences/races.patch corrects such tests.
 """
 
 import argparse
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -21,9 +19,6 @@ from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
 from xml.etree import ElementTree
-
-from gestadb import GestaError
-from gestadb.testing import server
 
 ROOT = Path(__file__).resolve().parents[1]
 WORK = ROOT / "bin/.sdk"
@@ -43,13 +38,10 @@ def run(directory: Path, *command: str | Path) -> subprocess.CompletedProcess[st
     )
 
 
-def recorded_releases() -> list[str]:
-    """Return the releases that test/compat lists, newest first."""
-    table = ROOT / "test/compat/release_test.go"
-    names = re.findall(r'^\t\{"([^"]+)", ', table.read_text(), re.M)
-    if not names:
-        sys.exit(f"cannot find the list of releases in {table}")
-    return names
+def previous_release() -> str:
+    """Return the only release whose SDK APIs test/compat keeps."""
+    (apis,) = ROOT.glob("test/compat/testdata/*/sdk")
+    return apis.parent.name
 
 
 def extract(release: str, language: str) -> Path:
@@ -62,9 +54,6 @@ def extract(release: str, language: str) -> Path:
     if archive.returncode:
         sys.exit(f"cannot extract release {release} from the Git history; use a full clone")
     subprocess.run(["tar", "-xf", "-"], cwd=tree, input=archive.stdout, check=True)
-    races = ROOT / "test/compat/testdata" / release / "differences/races.patch"
-    if races.exists():
-        subprocess.run(["git", "apply", f"--directory={tree.relative_to(ROOT)}", races], cwd=ROOT, check=True)
     return tree
 
 
@@ -116,29 +105,8 @@ def junit_results(file: Path, report: Path, done: subprocess.CompletedProcess[st
     return results
 
 
-def run_protocol_example(tree: Path, language: str, *command: str) -> Results:
-    """Run the bank example of a release without SDKs, which uses its own gRPC stubs."""
-    name = f"examples/{language}"
-    installed = run(tree / name, "./install.sh")
-    if installed.returncode:
-        return {name: f"{installed.stdout}install.sh failed"}
-    with server() as node, node.client(120) as db:
-        env = os.environ | {"GESTA_ADDR": node.addr, "PYTHONPATH": "stubs"}
-        with subprocess.Popen(command, cwd=tree / name / "build", env=env) as handler:
-            try:
-                db.execute("account", "bob", {"owner": "Bob", "limit": 10}, name="Open")
-                reply = db.execute("account", "bob", {"amount": 7}, name="Deposit").reply
-            except GestaError as error:
-                return {name: str(error)}
-            finally:
-                handler.kill()
-    return {name: None if reply == {"balance": 7, "available": 17} else f"the reply is {reply}"}
-
-
 def run_python(tree: Path) -> Results:
     sdk = tree / "sdk/python"
-    if not sdk.exists():
-        return run_protocol_example(tree, "python", "venv/bin/python", "../handler.py")
     shutil.rmtree(sdk / "src")
     (sdk / "src").symlink_to(ROOT / "sdk/python/src")
     tests = find(tree, "sdk/python/tests/test_*.py", "examples/**/test_*.py")
@@ -153,8 +121,6 @@ def run_python(tree: Path) -> Results:
 
 def run_typescript(tree: Path) -> Results:
     sdk = tree / "sdk/typescript"
-    if not sdk.exists():
-        return run_protocol_example(tree, "typescript", "node", "out/src/handler.js")
     tests = find(tree, "sdk/typescript/test/*.test.js", "examples/*/src/*.test.ts")
     programs = find(tree, "docs/*/typescript.md", "examples/*/src/*.ts", "sdk/typescript/conformance/*")
     tests = changed_tests(tree, tests, programs)
@@ -165,8 +131,6 @@ def run_typescript(tree: Path) -> Results:
     for name in ("package.json", "package-lock.json", "tsconfig.json"):
         shutil.copy(ROOT / "sdk/typescript" / name, sdk)
     (sdk / "node_modules").symlink_to(WORK / "tree/sdk/typescript/node_modules")
-    for file in find(sdk, "test/*.js"):  # fast-check 5 has no default export, and its functions return promises
-        file.write_text(file.read_text().replace('import fc from "fast-check"', 'import fc from "fast-check-4"'))
 
     built = run(sdk, "node", "scripts/programs.js")  # builds the SDK, and type-checks the release's programs with it
     results: Results = {"sdk/typescript/scripts/programs.js": built.stdout if built.returncode else None}
@@ -182,8 +146,6 @@ def run_typescript(tree: Path) -> Results:
 def run_java(tree: Path) -> Results:
     """Build a release's tests, programs and example in one Maven reactor with the current libraries."""
     sdk = tree / "sdk/java"
-    if not sdk.exists():
-        return {}
     for directory in ("api/gesta/v1", *(f"sdk/java/{module}" for module in JAVA_LIBRARIES)):
         shutil.rmtree(tree / directory)
         shutil.copytree(ROOT / directory, tree / directory, ignore=shutil.ignore_patterns("target"))
@@ -210,10 +172,9 @@ def public_go_files(tree: Path) -> list[Path]:
 
 def run_go(tree: Path) -> Results:
     results: Results = {}
-    if tree.name == recorded_releases()[0]:  # the internals of older releases differ too much
-        for test in sorted(set(find(tree, "client/*_test.go")) - set(public_go_files(tree))):
-            if any_changed(tree, [test]):
-                results |= run_in_package(tree, test)
+    for test in sorted(set(find(tree, "client/*_test.go")) - set(public_go_files(tree))):
+        if any_changed(tree, [test]):
+            results |= run_in_package(tree, test)
     return results | run_public_go(tree)
 
 
@@ -236,9 +197,7 @@ def run_in_package(tree: Path, test: Path) -> Results:
         return {}
     test.write_text(without_benchmarks(text))
     overlay = tree / "overlay.json"
-    helpers = ROOT / "test/compat/testdata/testkit.go"
-    replaced = {str(ROOT / file): str(test), str(ROOT / "test/testkit/removed.go"): str(helpers)}
-    overlay.write_text(json.dumps({"Replace": replaced}))
+    overlay.write_text(json.dumps({"Replace": {str(ROOT / file): str(test)}}))
     done = run(ROOT, *GO_TEST, "-short", f"-overlay={overlay}", f"-run=^({'|'.join(names)})$", f"./{file.parent}")
     results = go_results(MODULE, done)
     return {name if "::" in name else str(file): failure for name, failure in results.items()}
@@ -313,21 +272,17 @@ def check(release: str, language: str, results: Results) -> bool:
 
 def main() -> int:
     runners = {"python": run_python, "typescript": run_typescript, "java": run_java, "go": run_go}
-    releases = recorded_releases()
-    selections = {"newest": releases[:1], "all": releases} | {name: [name] for name in releases}
-    parser = argparse.ArgumentParser(prog="tools/sdk releases")
-    parser.add_argument("releases", choices=selections)
+    parser = argparse.ArgumentParser(prog="tools/sdk previous")
     parser.add_argument("language", choices=runners, nargs="?")
     arguments = parser.parse_args()
     if not shutil.which("gesta"):
         sys.exit("gesta is not in PATH; run make build, and add bin to PATH")
     languages = [arguments.language] if arguments.language else list(runners)
     passed = True
-    for release in selections[arguments.releases]:
-        for language in languages:
-            tree = extract(release, language)
-            results = runners[language](tree)
-            passed &= check(release, language, results)
+    release = previous_release()
+    for language in languages:
+        results = runners[language](extract(release, language))
+        passed &= check(release, language, results)
     return 0 if passed else 1
 
 

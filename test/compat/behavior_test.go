@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -31,35 +30,17 @@ var subjects = []subject{
 	{"sinks", 13, startSinks},
 }
 
-// TestBehavior passes the same generated inputs to a released binary and to the current one. Their outcomes must be
-// equal, unless an entry of corrections applies to the input and predicts the new outcome. TEST_SEED repeats a run.
+// TestBehavior passes the same generated inputs to the previous release's binary and to the current one. Their outcomes
+// must be equal, unless allowed.txt lists the input. TEST_SEED repeats a run.
 func TestBehavior(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
-		binary := r.binary(t)
-		for _, s := range subjects {
-			t.Run(s.name, func(t *testing.T) {
-				t.Parallel()
-				c := &comparison{
-					t:        t,
-					release:  r,
-					random:   rand.New(rand.NewPCG(testkit.Seed(), 0)),
-					released: memoized(s.start(t, binary)),
-					current:  memoized(s.start(t, current(t))),
-				}
-				c.run(c.loadGrammar(s.name), s.inputs**behaviorScale)
-			})
-		}
-	})
-}
-
-// input is a generated expression, statement, resource or response.
-type input struct {
-	text string
-	// corrections lists the corrections since the release that concern a part of the text.
-	corrections []*correction
-	// workaround is what a user of the release had to write to get the corrected result.
-	workaround string
+	binary := previous.binary(t)
+	for _, s := range subjects {
+		t.Run(s.name, func(t *testing.T) {
+			t.Parallel()
+			s.compare(t, s.start(t, binary), s.start(t, current(t)))
+		})
+	}
 }
 
 // outcome is what a program can observe of an input, apart from the wording of messages.
@@ -73,7 +54,6 @@ type outcome struct {
 	Exit     int      `json:"exit,omitempty"`
 
 	answered bool   // the input produced a value, and not only errors or NULLs
-	typed    bool   // the input is a query with that option
 	message  string // explains the refusal in the test's output
 }
 
@@ -94,95 +74,33 @@ func (o outcome) preserves(was outcome) bool {
 // evaluator returns the outcome of an input on one server.
 type evaluator func(text string) outcome
 
-// memoized evaluates each input once, so that the names of streams and resources can be derived from it.
-func memoized(evaluate evaluator) evaluator {
-	known := map[string]outcome{}
-	return func(text string) outcome {
-		if _, ok := known[text]; !ok {
-			known[text] = evaluate(text)
-		}
-		return known[text]
-	}
-}
-
-// comparison compares one subject between a release and the current binary.
-type comparison struct {
-	t                 *testing.T
-	release           release
-	random            *rand.Rand
-	released, current evaluator
-}
-
-func (c *comparison) run(g *grammar, count int) {
+// compare evaluates each input only once, so that the names of streams and resources can be derived from it.
+func (s subject) compare(t *testing.T, released, current evaluator) {
+	g := loadGrammar(t, s.name)
 	var answered, refusals int
-	corrected := map[string]int{}
-	applicable := map[string]bool{}
 	seen := map[string]bool{}
-	for range count {
-		in := g.expand("input")
-		if seen[in.text] {
+	for range s.inputs * *behaviorScale {
+		input := g.expand("input")
+		if seen[input] {
 			continue
 		}
-		seen[in.text] = true
-		was, is := c.released(in.text), c.current(in.text)
-		if is.answered && (was.answered || c.released(in.workaround).answered) {
+		seen[input] = true
+		was, is := released(input), current(input)
+		if was.answered && is.answered {
 			answered++
 		}
 		if was.Refusal != "" && is.Refusal != "" {
 			refusals++
 		}
-		for _, fix := range in.corrections {
-			applicable[fix.name] = true
-		}
-		c.checkAdapters(in.text)
 		if !is.preserves(was) {
-			corrected[c.explain(in)]++
+			report(t, fmt.Sprintf("%s: %s\nwas %s\n is %s", s.name, input, was, is))
 		}
 	}
-	c.t.Logf("TEST_SEED=%d: %d distinct inputs, %d answered and %d refused by both; differences: %v",
-		testkit.Seed(), len(seen), answered, refusals, corrected)
-	for name := range applicable {
-		if corrected[name] == 0 {
-			c.t.Errorf("the correction %s changed no outcome; want at least one, or the release's fault is back", name)
-		}
-	}
+	t.Logf("TEST_SEED=%d: %d distinct inputs, %d answered and %d refused by both", testkit.Seed(), len(seen), answered, refusals)
 	// Two servers also agree if a mistake in the test makes them refuse everything.
 	if answered < len(seen)/3 || refusals == 0 {
-		c.t.Error("want both to answer a third of the inputs or their workarounds, and to refuse at least one")
+		t.Error("want both to answer a third of the inputs, and to refuse at least one")
 	}
-}
-
-// checkAdapters fails the test if a result has gained the warning that the SQL adapters, new in 0.5, raise as an error.
-// No correction excuses that.
-func (c *comparison) checkAdapters(text string) {
-	const code = "mismatched_comparison"
-	was, is := c.released(text), c.current(text)
-	worked := c.release.hasDeployments() && was.Refusal == "" && !slices.Contains(was.Warnings, code)
-	if worked && slices.Contains(is.Warnings, code) {
-		c.t.Errorf("the SQL adapters now fail for: %s\nwas %s\n is %s", text, was, is)
-	}
-}
-
-// explain returns the name of the correction that predicts the current outcome of an input. It fails the test if there
-// is none, or if the workaround no longer works.
-func (c *comparison) explain(in input) string {
-	was, is, want := c.released(in.text), c.current(in.text), c.released(in.workaround)
-	for _, fix := range in.corrections {
-		if !fix.predicts(was, is, want) {
-			continue
-		}
-		c.checkAdapters(in.workaround)
-		got := c.current(in.workaround)
-		if !got.preserves(want) && !fix.predicts(want, got, want) {
-			c.t.Errorf("a workaround has changed: %s\nwas %s\n is %s", in.workaround, want, got)
-		}
-		return fix.name
-	}
-	c.t.Errorf("no correction explains: %s\nwas %s\n is %s", in.text, was, is)
-	if in.workaround != in.text {
-		c.t.Logf("the workaround: %s\nwas %s", in.workaround, want)
-	}
-	return "unexplained"
 }
 
 // instance is a server, with the command line of the same release.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -69,20 +68,13 @@ func (c cell) goType() string {
 	return name
 }
 
-// number returns the value of an integer, a real or a decimal.
-func (c cell) number() (value float64, ok bool) {
-	name, text, _ := strings.Cut(string(c), " ")
-	value, err := strconv.ParseFloat(text, 64)
-	return value, err == nil && name != "string" && name != "json"
-}
-
 // query returns the outcome of a query. It counts as answered if its first column has a value.
 func (n *instance) query(q client.Query) outcome {
 	result, err := n.Query(n.t.Context(), q)
 	if err != nil {
 		return refused(err)
 	}
-	o := outcome{Warnings: result.WarningCodes, typed: q.Typed}
+	o := outcome{Warnings: result.WarningCodes}
 	for _, column := range result.Columns {
 		o.Columns = append(o.Columns, column.Name+" "+column.Type)
 	}

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -39,23 +38,14 @@ func collectCommands(t *testing.T, program string, path []string, all map[string
 	}
 }
 
-// currentCommand describes the current form of a recorded command, or returns nil if it is rejected. The command and
-// its flags may have become hidden aliases, so a flag that the help does not list is tried.
+// currentCommand describes the current form of a recorded command, or returns nil if it is rejected.
 func currentCommand(t *testing.T, name string, recorded map[string]any) map[string]any {
 	path := strings.Fields(name)[1:]
-	cached, _ := currentHelp.LoadOrStore(name, sync.OnceValue(func() result {
-		return execute(t, inProcess, nil, "", slices.Concat(path, []string{"--help"})...)
-	}))
-	help := cached.(func() result)()
+	help := execute(t, inProcess, nil, "", slices.Concat(path, []string{"--help"})...)
 	if help.exit != 0 {
 		return nil
 	}
 	c := parseHelp(help.stdout)
-	for flag, kind := range object(recorded["flags"]) {
-		if object(c["flags"])[flag] == nil && accepts(t, path, flag, kind == "value") {
-			object(c["flags"])[flag] = kind
-		}
-	}
 	// An argument that has become optional is still accepted.
 	needed, _ := recorded["needs"].([]any)
 	needs, _ := c["needs"].([]any)
@@ -67,28 +57,7 @@ func currentCommand(t *testing.T, name string, recorded map[string]any) map[stri
 	return c
 }
 
-// currentHelp caches the help of each command, which all releases share.
-var currentHelp sync.Map
-
-// accepts reports whether the command's parser accepts the flag. --help keeps the command from running.
-func accepts(t *testing.T, path []string, flag string, takesValue bool) bool {
-	forms := [][]string{{flag}}
-	if takesValue {
-		forms = [][]string{{flag, "1"}, {flag, "1s"}, {flag, "1MiB"}, {flag, "json"}, {flag, "token:a"}}
-	}
-	return slices.ContainsFunc(forms, func(form []string) bool {
-		return execute(t, inProcess, nil, "", slices.Concat(path, form, []string{"--help"})...).exit == 0
-	})
-}
-
-// TestHiddenNamesAreProbed checks that --help does not make the parser accept unknown names.
-func TestHiddenNamesAreProbed(t *testing.T) {
-	if !accepts(t, []string{"read"}, "--limit", true) || !accepts(t, []string{"read"}, "--stale", false) {
-		t.Error("an existing flag was not detected")
-	}
-	if accepts(t, []string{"read"}, "--nonsense", true) || accepts(t, []string{"read"}, "--nonsense", false) {
-		t.Error("an unknown flag was accepted")
-	}
+func TestUnknownCommandHasNoHelp(t *testing.T) {
 	if currentCommand(t, "gesta access nonsense", nil) != nil {
 		t.Error("an unknown command was accepted")
 	}

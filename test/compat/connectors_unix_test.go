@@ -19,20 +19,20 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// The state of an external server cannot be stored in testdata. In these tests the release's binary writes source
+// The state of an external server cannot be stored in testdata. In these tests the previous release writes source
 // positions and sink checkpoints and is killed, and then the current code must continue from them exactly once.
 
 func TestPostgresUpgrade(t *testing.T) {
-	testkit.Slow(t, "starts an external server")
+	previous.requireHistory(t)
 	t.Parallel()
 	server, err := servers.StartPostgres("wal_level=logical", "fsync=off")
 	servers.Require(t, err)
 	t.Cleanup(server.Stop)
-	upgradeSQL(t, server.URL, "$1", func(address *url.URL) (*sql.DB, error) { return sql.Open("pgx", address.String()) })
+	upgradeSQL(t, "postgres", server.URL, "$1", func(address *url.URL) (*sql.DB, error) { return sql.Open("pgx", address.String()) })
 }
 
 func TestMySQLUpgrade(t *testing.T) {
-	testkit.Slow(t, "starts an external server")
+	previous.requireHistory(t)
 	t.Parallel()
 	for _, kind := range []string{"mysql", "mariadb"} { // their positions have different formats
 		t.Run(kind, func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestMySQLUpgrade(t *testing.T) {
 			server, err := servers.StartMySQL(kind, "--binlog-row-metadata=FULL")
 			servers.Require(t, err)
 			t.Cleanup(server.Stop)
-			upgradeSQL(t, server.URL, "?", func(address *url.URL) (*sql.DB, error) {
+			upgradeSQL(t, kind, server.URL, "?", func(address *url.URL) (*sql.DB, error) {
 				return sql.Open("mysql", "root@tcp("+address.Host+")"+address.Path)
 			})
 		})
@@ -71,29 +71,26 @@ const mirrorResource = `{kind: subscription, name: copy, topic: items, to: {%s: 
 // database is a database on an external server.
 type database struct {
 	*sql.DB
-	url *url.URL // the scheme is the connector's name
+	url  *url.URL // the scheme is the connector's name
+	kind string   // postgres, mysql or mariadb
 }
 
-// upgradeSQL upgrades from each release. The releases share the server, and each has its own databases.
-func upgradeSQL(t *testing.T, server, placeholder string, open func(*url.URL) (*sql.DB, error)) {
+func upgradeSQL(t *testing.T, kind, server, placeholder string, open func(*url.URL) (*sql.DB, error)) {
 	connect := func(address url.URL) database {
 		db, err := open(&address)
 		must(t, err)
 		t.Cleanup(func() { _ = db.Close() })
-		return database{db, &address}
+		return database{db, &address, kind}
 	}
 	address, err := url.Parse(server)
 	must(t, err)
 	admin := connect(*address)
-	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
-		create := func(prefix string) database {
-			name := prefix + strings.ReplaceAll(r.name, ".", "_")
-			execSQL(t, admin.DB, "create database "+name)
-			address.Path = "/" + name
-			return connect(*address)
-		}
-		upgradeDatabase(t, r, create("shop_"), create("copy_"), placeholder)
-	})
+	create := func(name string) database {
+		execSQL(t, admin.DB, "create database "+name)
+		address.Path = "/" + name
+		return connect(*address)
+	}
+	upgradeDatabase(t, previous, create("shop"), create("copy"), placeholder)
 }
 
 func execSQL(t *testing.T, db *sql.DB, statements ...string) {
@@ -125,15 +122,14 @@ func upgradeDatabase(t *testing.T, r release, shop, target database, placeholder
 	awaitEvents(t, old.grpc, "items", 2)
 	execSQL(t, db, "insert into items values (3, 0)")
 	awaitEvents(t, old.grpc, "items", 3)
-	if r.hasActions() {
-		gesta(t, old.grpc, fmt.Sprintf(mirrorResource, target.url.Scheme, target.url), "apply", "-")
-		awaitDelivery(t, old.grpc, "copy")
-	}
+	gesta(t, old.grpc, fmt.Sprintf(mirrorResource, target.url.Scheme, target.url), "apply", "-")
+	awaitDelivery(t, old.grpc, "copy")
 	placeOrders(t, old.grpc, "1", "2")
 	awaitDelivery(t, old.grpc, "counter")
 	awaitDelivery(t, old.grpc, "mirror")
 	placeOrders(t, old.grpc, "3") // may or may not be delivered before the kill
 	old.kill(t)
+	recordCheckpoint(t, r, data, "items", shop.kind)
 	execSQL(t, db, "update items set n = 1 where id = 1")
 
 	upgraded := serve(t, current(t), data)
@@ -146,10 +142,8 @@ func upgradeDatabase(t *testing.T, r release, shop, target database, placeholder
 	gesta(t, upgraded.grpc, "", "subscriptions", "wait", "mirror")
 	expectRows(t, db, "select id from deliveries order by id", "1", "2", "3", "4")
 	expectRows(t, db, "select concat(id, ' ', total) from mirror order by id", "o-1 1", "o-2 2", "o-3 3", "o-4 4")
-	if r.hasActions() {
-		gesta(t, upgraded.grpc, "", "subscriptions", "wait", "copy")
-		expectRows(t, target.DB, "select concat(id, ' ', n) from items order by id", "1 1", "3 0")
-	}
+	gesta(t, upgraded.grpc, "", "subscriptions", "wait", "copy")
+	expectRows(t, target.DB, "select concat(id, ' ', n) from items order by id", "1 1", "3 0")
 	upgraded.stop(t)
 }
 
@@ -169,16 +163,13 @@ kafka: {brokers: ["%[1]s"], topic: backed-%[2]s, partitions: 1, partitioner: jav
 )
 
 func TestKafkaUpgrade(t *testing.T) {
-	testkit.Slow(t, "starts an external server")
+	previous.requireHistory(t)
 	t.Parallel()
 	broker, err := servers.StartKafka()
 	servers.Require(t, err)
 	t.Cleanup(broker.Stop)
-	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
-		t.Parallel()
-		t.Run("connectors", func(t *testing.T) { upgradeKafka(t, r, broker.Addr) })
-		t.Run("bkes", func(t *testing.T) { upgradeBKES(t, r, broker.Addr) })
-	})
+	t.Run("connectors", func(t *testing.T) { upgradeKafka(t, previous, broker.Addr) })
+	t.Run("bkes", func(t *testing.T) { upgradeBKES(t, previous, broker.Addr) })
 }
 
 func upgradeKafka(t *testing.T, r release, broker string) {
@@ -197,6 +188,7 @@ func upgradeKafka(t *testing.T, r release, broker string) {
 	gesta(t, old.grpc, "", "append", "backed/a", "First", "{}", "--id", "1", "--expect", "none")
 	placeOrders(t, old.grpc, "3") // may or may not be delivered before the kill
 	old.kill(t)
+	recordCheckpoint(t, r, data, "back", "kafka")
 
 	upgraded := serve(t, current(t), data)
 	placeOrders(t, upgraded.grpc, "4")

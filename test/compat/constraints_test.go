@@ -1,11 +1,12 @@
 package compat
 
 import (
-	"context"
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // int64State is an arbitrary message with a 64-bit integer.
@@ -26,46 +27,28 @@ func numberedEntities() client.Kind {
 	}
 }
 
-// The condition is never true in release 0.5.
-const uniqueWithInt64Text = `
-{kind: topic, name: numbered, writers: handler}
----
-{kind: unique, name: seven, topic: numbered, where: 'state.checkedEntities == "7"', value: state.checkedEntities}`
-
-// TestConstraintWithInt64TextIsRebuilt upgrades from 0.5, rolls back, and upgrades again.
+// TestConstraintWithInt64TextIsRebuilt opens directories with this constraint, whose condition is never true in 0.5:
+//
+//	{kind: unique, name: seven, topic: numbered, where: 'state.checkedEntities == "7"', value: state.checkedEntities}
+//
+// In both, 0.5 has given entity a the number 7. The second was then upgraded to 0.7, and rolled back to 0.5, which gave c
+// the same number.
 func TestConstraintWithInt64TextIsRebuilt(t *testing.T) {
 	t.Parallel()
-	released := release{name: in05[0]}.binary(t)
-	data := t.TempDir()
 	seven, err := client.PayloadOf(numbered{7})
 	must(t, err)
-	for _, step := range []struct {
-		program, key, state string
-		isDuplicate         bool
-	}{
-		{released, "a", "valid", false},
-		{current(t), "b", "valid", true},
-		{released, "c", "valid", false},
-		{current(t), "d", "violated", true},
-	} {
-		p := serve(t, step.program, data)
-		c := dial(t, p.grpc)
-		gesta(t, p.grpc, uniqueWithInt64Text, "apply", "-")
-		stop, err := c.StartServing(t.Context(), client.Service{Name: "numbers", Kinds: []client.Kind{numberedEntities()}})
-		must(t, err)
-		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-		until(t, ctx, "the constraint is "+step.state, func() bool {
-			all, err := c.Constraints(ctx, "seven")
-			return err == nil && all[0].State == step.state
+	for archive, state := range map[string]string{"constraint.tar.gz": "valid", "constraint-violated.tar.gz": "violated"} {
+		t.Run(state, func(t *testing.T) {
+			c := dial(t, release05.open(t, archive).p.grpc)
+			testcluster.Serve(t, c, client.Service{Name: "numbers", Kinds: []client.Kind{numberedEntities()}})
+			testkit.Eventually(t, "the constraint is "+state, func() bool {
+				all, err := c.Constraints(t.Context(), "seven")
+				return err == nil && all[0].State == state
+			})
+			_, err := c.Execute(t.Context(), client.Command{Kind: "numbered", Key: "d", Name: "Set", Payload: seven})
+			if r := client.RejectionOf(err); r == nil || r.Code != client.NotUnique {
+				t.Errorf("got %v, want the rejection %s", err, client.NotUnique)
+			}
 		})
-		cancel()
-		_, err = c.Execute(t.Context(), client.Command{Kind: "numbered", Key: step.key, Name: "Set", Payload: seven})
-		stop()
-		p.stop(t)
-		if !step.isDuplicate {
-			must(t, err)
-		} else if r := client.RejectionOf(err); r == nil || r.Code != client.NotUnique {
-			t.Fatalf("entity %s: got %v, want the rejection %s", step.key, err, client.NotUnique)
-		}
 	}
 }

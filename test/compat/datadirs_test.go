@@ -6,8 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +23,7 @@ import (
 // TestDataDirectories checks that a release's data directory opens, has the same contents, and still deduplicates
 // repeated requests.
 func TestDataDirectories(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
+	forEachReleaseThat(t, anyRelease, func(t *testing.T, r release) {
 		for _, name := range []string{"stopped", "killed", "cluster"} {
 			t.Run(name, func(t *testing.T) {
 				if name == "cluster" {
@@ -33,11 +36,56 @@ func TestDataDirectories(t *testing.T) {
 				if name == "cluster" {
 					was.ignoreRepeated()
 				}
-				dir := t.TempDir()
-				unpackArchive(t, r.path("folders/"+name+".tar.gz"), dir)
-				testcluster.Run(t, func(t *testing.T) { was.compare(t, open(t, dir, was.newest())) })
+				dir := r.unpack(t, "folders/"+name+".tar.gz")
+				testcluster.Run(t, func(t *testing.T) {
+					s := open(t, dir, was.newest())
+					was.compare(t, s)
+					awaitUpgrade(t, s.Client)
+				})
 			})
 		}
+	})
+}
+
+// TestUpgradeWithoutLostMember starts two of the three nodes of a cluster of 0.1. The record of the third prevents every
+// feature level that the current code can serve.
+func TestUpgradeWithoutLostMember(t *testing.T) {
+	was, err := readListing(release01.path("folders/cluster.ndjson"))
+	must(t, err)
+	was.ignoreRepeated()
+	dir := release01.unpack(t, "folders/cluster.tar.gz")
+	must(t, os.RemoveAll(filepath.Join(dir, "n3")))
+	testcluster.Run(t, func(t *testing.T) {
+		c := addRecordedNodes(t, dir, was.newest())
+		started := make(chan error)
+		for _, n := range c.Nodes() {
+			go func() { started <- n.TryStart(t.Context()) }()
+		}
+		config := c.Node("n1").Config
+		ready := func() (status int, body string) {
+			response, err := testcluster.HTTPClient(t).Get("http://" + config.HTTP + "/ready")
+			must(t, err)
+			defer response.Body.Close()
+			text, err := io.ReadAll(response.Body)
+			must(t, err)
+			return response.StatusCode, string(text)
+		}
+		<-time.After(time.Minute)
+		status, body := ready()
+		if status != http.StatusServiceUnavailable || !strings.Contains(body, "gesta cluster remove n3") {
+			t.Fatalf("/ready returns %d %s, want 503 and the command that removes n3", status, body)
+		}
+
+		operator := testcluster.NewClient(t, client.Options{Addrs: []string{config.GRPC}})
+		must(t, operator.RemoveNode(t.Context(), "n3"))
+		must(t, errorsOf(<-started, <-started))
+		testkit.Eventually(t, "the node is ready", func() bool {
+			status, _ := ready()
+			return status == http.StatusOK
+		})
+		s := newSeeder(t, c)
+		was.compare(t, s)
+		awaitUpgrade(t, s.Client)
 	})
 }
 
@@ -56,12 +104,24 @@ func unpackArchive(t *testing.T, archive, dir string) {
 	}
 }
 
-// open starts the nodes of a recorded directory at their recorded addresses. It requires virtual time, and advances it to
-// the time of recording, because the deduplication window is one day.
+// open starts the nodes of a recorded directory.
 func open(t *testing.T, dir string, newest time.Time) *seeder {
 	t.Helper()
+	c := addRecordedNodes(t, dir, newest)
+	c.Launch()
+	return newSeeder(t, c)
+}
+
+func newSeeder(t *testing.T, c *testcluster.Cluster) *seeder {
+	return &seeder{c.Client(), c.Nodes()[0].HTTPAddr(), testcluster.HTTPClient(t)}
+}
+
+// addRecordedNodes returns a cluster of the nodes that have a directory in dir, at their recorded addresses. It requires
+// virtual time, and advances it to the time of recording, because the deduplication window is one day.
+func addRecordedNodes(t *testing.T, dir string, newest time.Time) *testcluster.Cluster {
+	t.Helper()
 	if !testkit.IsVirtual(t) {
-		t.Fatal("call open inside testcluster.Run")
+		t.Fatal("open a recorded directory inside testcluster.Run")
 	}
 	members := []member{{ID: "n1"}}
 	if text, err := os.ReadFile(filepath.Join(dir, "nodes.json")); err == nil {
@@ -74,14 +134,25 @@ func open(t *testing.T, dir string, newest time.Time) *seeder {
 	c := testcluster.New(t)
 	defaults := node.DefaultConfig()
 	for _, m := range members {
+		if _, err := os.Stat(filepath.Join(dir, m.ID)); err != nil {
+			continue
+		}
 		config := &c.Add(m.ID).Config
 		config.Data = filepath.Join(dir, m.ID)
 		config.Limits = defaults.Limits
 		config.Cluster.NodeID = defaults.Cluster.NodeID // the directory has the name
 		config.Cluster.PeerListen = m.Peer
 	}
-	c.Launch()
-	return &seeder{c.Client(), c.Nodes()[0].HTTPAddr(), testcluster.HTTPClient(t)}
+	return c
+}
+
+// startNode starts a single node without connectors or views in this process.
+func startNode(t *testing.T, data string) *testcluster.Node {
+	config := testcluster.DefaultConfig(t)
+	config.Data, config.Limits = data, node.DefaultConfig().Limits
+	n := testcluster.NewNode(t, config)
+	n.Start()
+	return n
 }
 
 // testTimeout bounds the wait for operations that normally take a second or two.

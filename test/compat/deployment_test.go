@@ -14,7 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const scaledKeys = 8
@@ -30,9 +29,8 @@ type scaledDeployment struct {
 }
 
 // TestDeploymentWithReleasedClient deploys state version 1, both, 2 and 1 again, with a failover in each phase. The
-// handlers use the Go client of the newest release.
+// handlers use the Go client of the previous release.
 func TestDeploymentWithReleasedClient(t *testing.T) {
-	testkit.Slow(t, "builds a program with a released client")
 	d := &scaledDeployment{t: t, program: buildScaledHandler(t), builds: map[uint32]func(){}}
 	d.Cluster = testcluster.New(t, "n1", "n2", "n3")
 	d.Options = []node.Option{node.WithViews(viewnode.Start)}
@@ -57,7 +55,7 @@ func TestDeploymentWithReleasedClient(t *testing.T) {
 }
 
 func buildScaledHandler(t *testing.T) string {
-	dir := releases[0].source(t)
+	dir := previous.source(t)
 	text, err := os.ReadFile("scaledhandler.go.txt")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "scaledhandler.go"), text, 0o644))

@@ -29,8 +29,7 @@ type (
 	added   struct{ N int }
 )
 
-// planner is an entity that adds to the tally with the same key, immediately or with a timer. Its handler raises the
-// cluster to the feature level of actions.
+// planner is an entity that adds to the tally with the same key, immediately or with a timer.
 var planner = &client.Entity[struct{}, any, any]{
 	Kind: "planner", Sends: []string{tally.Kind},
 	Decide: func(_ struct{}, command any, about *client.About) (client.Decision[any], error) {

@@ -9,13 +9,12 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/test/testbin"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // source extracts a release's source from the Git history into a temporary directory.
 func (r release) source(t *testing.T) string {
 	t.Helper()
-	r.requireCommit(t)
+	r.requireHistory(t)
 	dir := t.TempDir()
 	archive := exec.CommandContext(t.Context(), "git", "archive", "--format=tar", r.name+":./")
 	archive.Dir, archive.Stderr = "../..", os.Stderr
@@ -32,29 +31,23 @@ func (r release) source(t *testing.T) string {
 	return dir
 }
 
-// requireCommit skips the test, or fails it in CI, if the release is not in the Git history.
-func (r release) requireCommit(t *testing.T) {
+// requireHistory skips the test unless it may build the release, and fails it if the release is not in the Git history.
+func (r release) requireHistory(t *testing.T) {
 	t.Helper()
+	if !*runsPrevious && *record == "" {
+		t.Skip("requires -previous-release (make test-previous): builds the previous release")
+	}
 	lookup := exec.CommandContext(t.Context(), "git", "rev-parse", "--verify", "--quiet", r.name+"^{commit}")
 	lookup.Dir = "../.."
-	if lookup.Run() == nil {
-		return
+	if lookup.Run() != nil {
+		t.Fatalf("the release %s cannot be built because its commit is not in the Git history; use a full clone", r.name)
 	}
-	reason := "the release " + r.name + " cannot be built because its commit is not in the Git history; use a full clone"
-	if os.Getenv("CI") != "" || *record != "" {
-		t.Fatal(reason)
-	}
-	t.Skip(reason)
 }
 
 // binary returns the path of the release's gesta.
 func (r release) binary(t *testing.T) string {
 	t.Helper()
-	testkit.Slow(t, "runs a released binary")
-	if r.name != releases[0].name && !*olderBinaries && *record == "" {
-		t.Skip("requires -older-binaries (make test-upgrades): compiles an older release")
-	}
-	r.requireCommit(t)
+	r.requireHistory(t)
 	return testbin.Released(t, r.name)
 }
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -20,8 +19,9 @@ func TestStoredLevel10(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				s := open(t, current(t), inProcess)
-				r.compareSession(t, r.read(t, "level10-"+name+".json"), s)
+				compareSession(t, r.read(t, "level10-"+name+".json"), s)
 				useLevel10(t, s)
+				s.stopAndCheck(t)
 			})
 		}
 	})
@@ -30,12 +30,10 @@ func TestStoredLevel10(t *testing.T) {
 func level10Openers(r release) map[string]sessionOpener {
 	return map[string]sessionOpener{
 		"stored": func(t *testing.T, server, program string) *session {
-			dir := t.TempDir()
-			unpackArchive(t, r.path("level10.tar.gz"), dir)
+			dir := r.unpack(t, "level10.tar.gz")
 			s := openSession(t, server, program, dir, smallSegments...)
-			// Without a handler, the states cannot be computed again, so these rows are the stored ones.
-			expectQuery(t, dial(t, s.p.grpc), "", "select Sum from sums_history order by _from", "[[1] [2] [11]]")
 			s.serveTallies()
+			expectQuery(t, dial(t, s.p.grpc), "", "select Sum from sums_history order by _from", "[[1] [2] [11]]")
 			return s
 		},
 		"restored": func(t *testing.T, server, program string) *session {
@@ -54,7 +52,7 @@ var retypedTally = &client.Entity[struct{ Total string }, add, added]{
 	Fold: func(s struct{ Total string }, _ added) struct{ Total string } { return s },
 }
 
-// useLevel10 checks the recorded types, restarts the build, uses its views and its constraint, and stops the server.
+// useLevel10 checks the recorded types, restarts the build, and uses its views and its constraint.
 func useLevel10(t *testing.T, s *session) {
 	if _, err := s.startBuild(retypedTally, ""); client.CodeOf(err) != client.CodeInvalid {
 		t.Errorf("starting a build that contradicts the recorded types: got %v, want invalid", err)
@@ -74,9 +72,7 @@ func useLevel10(t *testing.T, s *session) {
 	must(t, err)
 	expectQuery(t, c, "", "select key, Sum from sums order by key", "[[ann 11] [bob 3]]")
 	expectQuery(t, c, "", "select part from parts_history where key = 'bob' order by _from, item_index", "[[7] [2] [1]]")
-	expectFeatureLevel(t, s.p, meta.FeatureDeclaredTypes)
 	must(t, c.Close())
-	s.stopAndCheck(t)
 }
 
 // recordLevel10 has the release fill a data directory and back it up. It then records what the release reads from a

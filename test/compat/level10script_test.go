@@ -13,13 +13,13 @@ import (
 func TestLevel10Session(t *testing.T) {
 	testkit.Slow(t, "runs dozens of commands")
 	t.Parallel()
-	forEachReleaseThat(t, release.hasBuilds, replay("level10.json", newStartedSession))
+	replay(t, "level10.json", newStartedSession, inProcess)
 }
 
-// TestLevel10SessionWithOldClient replays the same session with the release's command line.
+// TestLevel10SessionWithOldClient replays the same session with the previous release's command line.
 func TestLevel10SessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasBuilds, replayWithOldClient("level10.json", newStartedSession))
+	replay(t, "level10.json", newStartedSession, previous.binary(t))
 }
 
 // buildResources are the resources of the started build. The server completes each view: sums gets a column type and a

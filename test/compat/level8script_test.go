@@ -12,13 +12,13 @@ import (
 func TestLevel8Session(t *testing.T) {
 	testkit.Slow(t, "runs dozens of commands")
 	t.Parallel()
-	forEachReleaseThat(t, release.hasViews, replay("level8.json", newOperationSession))
+	replay(t, "level8.json", newOperationSession, inProcess)
 }
 
-// TestLevel8SessionWithOldClient replays the same session with the release's command line.
+// TestLevel8SessionWithOldClient replays the same session with the previous release's command line.
 func TestLevel8SessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasViews, replayWithOldClient("level8.json", newOperationSession))
+	replay(t, "level8.json", newOperationSession, previous.binary(t))
 }
 
 //go:embed level8fields.yaml

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -24,8 +23,9 @@ func TestStoredLevel9(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "level9-stored.json")
 		s := openLevel9(t, r, current(t), inProcess)
-		r.compareSession(t, was, s)
+		compareSession(t, was, s)
 		useLevel9(t, r, s)
+		s.stopAndCheck(t)
 	})
 }
 
@@ -37,22 +37,22 @@ func TestRestoredLevel9(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "level9-restored.json")
 		s := openRestored(t, r.path("level9-backup.tar.gz"), current(t), inProcess, "latest")
-		r.compareSession(t, was, s)
+		compareSession(t, was, s)
 		useLevel9(t, r, s)
+		s.stopAndCheck(t)
 	})
 }
 
 func openLevel9(t *testing.T, r release, server, program string) *session {
-	dir := t.TempDir()
-	unpackArchive(t, r.path("level9.tar.gz"), dir)
+	dir := r.unpack(t, "level9.tar.gz")
 	if !isFirstSegmentPacked(t, dir) {
 		t.Fatal("the first segment of the recorded directory is not packed")
 	}
 	s := openSession(t, server, program, dir, smallSegments...)
-	// Without a handler, neither claims nor the versions of states can be computed again, so these are the stored ones.
+	// Without a handler, claims cannot be computed again, so these are the stored ones.
 	s.mustPlay([]exchange{command("unique wait sums")})
-	expectQuery(t, dial(t, s.p.grpc), "", "select amount from sums_history order by _from", "[[1] [2] [12]]")
 	s.serveTallies()
+	expectQuery(t, dial(t, s.p.grpc), "", "select amount from sums_history order by _from", "[[1] [2] [12]]")
 	return s
 }
 
@@ -71,18 +71,17 @@ func isFirstSegmentPacked(t *testing.T, dir string) bool {
 	return version == packedVersion
 }
 
-// useLevel9 checks the stored data of each feature, changes it, and stops the server. Each step builds on the last.
+// useLevel9 checks the stored data of each feature, and changes it. Each step builds on the last.
 func useLevel9(t *testing.T, r release, s *session) {
 	c := dial(t, s.p.grpc)
 	var past string
 	r.decode(t, "level9-past.json", &past)
 	useStoredHistory(t, s, c, past)
+	useStoredCapture(t, r, c, past)
 	useStoredClaims(t, c)
 	useStoredOwnership(t, s, c, past)
 	useStoredAuditLog(t, c)
 	expectQuery(t, c, "", "select data ->> 'city' from events where topic = 'parcels'", "[[Oslo]]")
-	expectFeatureLevel(t, s.p, meta.FeatureDeployments)
-	s.stopAndCheck(t)
 }
 
 func useStoredHistory(t *testing.T, s *session, c *client.Client, past string) {
@@ -92,8 +91,17 @@ func useStoredHistory(t *testing.T, s *session, c *client.Client, past string) {
 	expectQuery(t, c, "", balances, "[[ann 71.25 anonymous]]")
 	expectQuery(t, c, "", "select amount from balances_history order by _from", "[[100.25] [20.55] [70.25] [71.25]]")
 	expectQuery(t, c, past, "select amount from sums order by key", "[[1] [2]]")
-	expectQuery(t, c, past, "select name, price from items order by name", "[[ink 20.75] [pen 1.25]]")
-	expectQuery(t, c, "", "select name, price from items", "[[pen 1.75]]")
+}
+
+func useStoredCapture(t *testing.T, r release, c *client.Client, past string) {
+	const items = "select name, price from items order by name"
+	expectQuery(t, c, "", items, "[[pen 1.75]]")
+	expectQuery(t, c, "", "select name, price from items_history order by _from", "[[pen 1.25] [ink 20.75] [pen 1.75]]")
+	if r.hasBuilds() {
+		expectQuery(t, c, past, items, "[[ink 20.75] [pen 1.25]]")
+	} else {
+		expectUnrecordedPast(t, c, past)
+	}
 }
 
 func useStoredClaims(t *testing.T, c *client.Client) {

@@ -12,13 +12,13 @@ import (
 func TestLevel9Session(t *testing.T) {
 	testkit.Slow(t, "runs dozens of commands")
 	t.Parallel()
-	forEachReleaseThat(t, release.hasDeployments, replay("level9.json", newSession))
+	replay(t, "level9.json", newSession, inProcess)
 }
 
-// TestLevel9SessionWithOldClient replays the same session with the release's command line.
+// TestLevel9SessionWithOldClient replays the same session with the previous release's command line.
 func TestLevel9SessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasDeployments, replayWithOldClient("level9.json", newSession))
+	replay(t, "level9.json", newSession, previous.binary(t))
 }
 
 //go:embed level9.yaml

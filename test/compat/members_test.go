@@ -38,19 +38,19 @@ func TestSerializedNames(t *testing.T) {
 		}
 		successors := successorsByName(recorded, structs)
 		for _, name := range unmatched(recorded, structs) {
-			r.report(t, fmt.Sprintf("no struct has the JSON members of %s: %s (the type of that name now has %s); "+
+			report(t, fmt.Sprintf("no struct has the JSON members of %s: %s (the type of that name now has %s); "+
 				"keep the old name in a json tag", name, recorded[name], structs[successors[name]]))
 		}
-		var names map[string][]string
-		r.decode(t, "literals.json", &names)
-		for kind, values := range names {
-			for _, value := range values {
-				if !literals[value] {
-					r.report(t, fmt.Sprintf("%s %q no longer occurs in the source", kind, value))
-				}
+	})
+	var names map[string][]string
+	previous.decode(t, "literals.json", &names)
+	for kind, values := range names {
+		for _, value := range values {
+			if !literals[value] {
+				report(t, fmt.Sprintf("%s %q no longer occurs in the source", kind, value))
 			}
 		}
-	})
+	}
 }
 
 func TestUnmatchedStructs(t *testing.T) {

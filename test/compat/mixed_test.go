@@ -22,8 +22,7 @@ type pipelines struct {
 	f   *localcluster.Fleet
 	dir string
 
-	backupDir string // empty if the release has neither backups nor actions
-	hasViews  bool
+	backupDir string
 
 	mu       sync.Mutex
 	consumed map[string]bool // by stream and id
@@ -55,20 +54,15 @@ const loadViews = `
 `
 
 // startPipelines applies the resources and consumes until the test ends. dir contains the nodes' data directories.
-func startPipelines(t *testing.T, ctx context.Context, r release, w *workload, f *localcluster.Fleet, dir string) *pipelines {
-	p := &pipelines{w: w, f: f, dir: dir, hasViews: r.hasViews(), consumed: map[string]bool{}}
+func startPipelines(t *testing.T, ctx context.Context, w *workload, f *localcluster.Fleet, dir string) *pipelines {
+	p := &pipelines{w: w, f: f, dir: dir, backupDir: filepath.Join(dir, "backup"), consumed: map[string]bool{}}
 	shard, err := w.c.AddShard(ctx, 0)
 	must(t, err)
 	gesta(t, f.Addrs()[0], fmt.Sprintf(pipelineResources, shard.Shard), "apply", "-")
-	if r.hasActions() {
-		p.backupDir = filepath.Join(dir, "backup")
-		must(t, os.Mkdir(p.backupDir, 0o755))
-		gesta(t, f.Addrs()[0], fmt.Sprintf(backupAndPlanner, p.backupDir, shard.Shard), "apply", "-")
-		serveTally(t, w.c, planner)
-	}
-	if p.hasViews {
-		gesta(t, f.Addrs()[0], loadViews, "apply", "-")
-	}
+	must(t, os.Mkdir(p.backupDir, 0o755))
+	gesta(t, f.Addrs()[0], fmt.Sprintf(backupAndPlanner, p.backupDir, shard.Shard), "apply", "-")
+	serveTally(t, w.c, planner)
+	gesta(t, f.Addrs()[0], loadViews, "apply", "-")
 	ctx, stop := context.WithCancel(ctx)
 	var consumer sync.WaitGroup
 	consumer.Go(func() {
@@ -115,14 +109,10 @@ func (p *pipelines) moveLeadership(t *testing.T, ctx context.Context, leader, ot
 	} {
 		gesta(t, other.GRPC, "", args...)
 	}
-	if p.backupDir != "" {
-		p.useActionsAndBackup(t, ctx, other, name)
-	}
-	if p.hasViews {
-		tryTransaction(t, ctx, c, name, true)
-		expectCount(t, ctx, c, fmt.Sprintf("select sum(amount) from tallies where key glob '%s-[ab]'", name), 2)
-		gesta(t, other.GRPC, "", "views", "describe", "loaded")
-	}
+	p.useActionsAndBackup(t, ctx, other, name)
+	transact(t, ctx, c, name)
+	expectCount(t, ctx, c, fmt.Sprintf("select sum(amount) from tallies where key glob '%s-[ab]'", name), 2)
+	gesta(t, other.GRPC, "", "views", "describe", "loaded")
 	until(t, ctx, other.ID+" has the health reports of all nodes", func() bool {
 		status, err := c.Cluster(ctx)
 		return err == nil && !slices.ContainsFunc(status.Nodes, func(n client.ClusterNode) bool {
@@ -151,6 +141,23 @@ func (p *pipelines) useActionsAndBackup(t *testing.T, ctx context.Context, throu
 		state, _, err := tally.State(ctx, p.w.c, name)
 		return err == nil && state.Sum == 3
 	})
+}
+
+// transact adds 1 to two tallies in a transaction, and checks that a commit with an unmet guard is refused.
+func transact(t *testing.T, ctx context.Context, c *client.Client, name string) {
+	t.Helper()
+	transaction := client.Transaction{ID: name}
+	for _, key := range []string{name + "-a", name + "-b"} {
+		command, err := tally.Command(key, add{1})
+		must(t, err)
+		transaction.Commands = append(transaction.Commands, command)
+	}
+	_, err := c.Transact(ctx, transaction)
+	must(t, err)
+	guarded := client.Append{Topic: tally.Kind, Key: name + "-a", Events: []client.Event{{Type: "Added"}}}
+	if _, err := c.Append(ctx, guarded, client.Guard(tally.Kind, "none", client.Exists())); client.CodeOf(err) != client.CodeConflict {
+		t.Errorf("a commit with an unmet guard: got %v, want a conflict", err)
+	}
 }
 
 // expectCount checks the result of a query that returns one integer.
@@ -201,16 +208,13 @@ func (p *pipelines) check(t *testing.T, ctx context.Context) {
 	defer db.Close()
 	expectRows(t, db, "select count(*) || ' ' || count(distinct key || '/' || id) from load", fmt.Sprint(len(want), len(want)))
 
-	if p.hasViews {
-		for _, n := range p.f.Nodes() {
-			expectCount(t, ctx, dialOnly(t, n), "select count(*) from loaded", len(want))
-		}
+	for _, n := range p.f.Nodes() {
+		expectCount(t, ctx, dialOnly(t, n), "select count(*) from loaded", len(want))
 	}
 
-	if p.backupDir != "" { // both versions have written to one timeline
-		gesta(t, p.f.Addrs()[0], "", "backup", "create", "upgraded")
-		gesta(t, p.f.Addrs()[0], "", "backup", "verify", "--from", p.backupDir, "--restore", "--at", "upgraded")
-	}
+	// Both versions have written to one timeline.
+	gesta(t, p.f.Addrs()[0], "", "backup", "create", "upgraded")
+	gesta(t, p.f.Addrs()[0], "", "backup", "verify", "--from", p.backupDir, "--restore", "--at", "upgraded")
 
 	gesta(t, p.f.Addrs()[0], "", "subscriptions", "wait", "consumed")
 	p.mu.Lock()

@@ -22,105 +22,139 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// These tests run a "gesta as" mode from the release's binary, and then from the current code with the same variables
-// and data. The clients and handlers of Chief of State and Goethe implement protocols that do not change, so
-// they are built once, from the working tree.
+// These tests start a "gesta as" mode on the data of each release, with the variables that the release had. The clients and
+// handlers of Chief of State and Goethe implement protocols that do not change, so they are built from the working tree.
+
+// bankMode is Chief of State mode with the handlers of cosbank.
+type bankMode struct {
+	*process
+	t                    *testing.T
+	client, addr, probes string
+}
+
+// startBank keeps the data in dir, and has the read side append its events to the file statement there.
+func startBank(t *testing.T, program, dir string) *bankMode {
+	b := &bankMode{t: t, client: testbin.Build(t, "test/apps/cosbank"), addr: testkit.FreeAddr(t), probes: testkit.FreeAddr(t)}
+	writeSide := startHandler(t, b.client, "writeside")
+	readSide := startHandler(t, b.client, "readside", filepath.Join(dir, "statement"))
+	b.process = start(t, program, []string{
+		"COS_ADDRESS=127.0.0.1", "COS_PORT=" + portOf(b.addr), "COS_NUM_SHARDS=3", "GESTA_PROBES=" + b.probes,
+		"COS_WRITE_SIDE_HOST=127.0.0.1", "COS_WRITE_SIDE_PORT=" + portOf(writeSide), "COS_READ_SIDE_ENABLED=true",
+		"COS_READ_SIDE_CONFIG__HOST__statement=127.0.0.1", "COS_READ_SIDE_CONFIG__PORT__statement=" + portOf(readSide),
+	}, "as", "chief-of-state", "run", "--data", filepath.Join(dir, "data"))
+	return b
+}
+
+func (b *bankMode) expect(want string, args ...string) {
+	b.t.Helper()
+	if got := execute(b.t, b.client, []string{"COS=" + b.addr}, "", args...); strings.TrimSpace(got.stdout) != want {
+		b.t.Fatalf("cosbank %v: got %+v, want %q", args, got, want)
+	}
+}
+
+func recordChiefOfState(t *testing.T, r release) {
+	dir := t.TempDir()
+	b := startBank(t, r.binary(t), dir)
+	b.expect("a has 200 at revision 1", "open", "a", "200")
+	b.expect("a has 250 at revision 2", "credit", "a", "50")
+	awaitDelivery(t, b.grpc, "statement")
+	b.stop(t)
+	saveArchive(t, r.path("chief-of-state"), dir)
+}
 
 func TestChiefOfStateUpgrade(t *testing.T) {
-	testkit.Slow(t, "runs a released binary")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		t.Parallel()
-		bank, dir := testbin.Build(t, "test/apps/cosbank"), t.TempDir()
-		statement := filepath.Join(dir, "statement")
-		writeSide, readSide := startHandler(t, bank, "writeside"), startHandler(t, bank, "readside", statement)
-		var addr, probes string
-		startMode := func(program string) *process {
-			addr, probes = testkit.FreeAddr(t), testkit.FreeAddr(t)
-			return start(t, program, []string{
-				"COS_ADDRESS=127.0.0.1", "COS_PORT=" + portOf(addr), "COS_NUM_SHARDS=3", "GESTA_PROBES=" + probes,
-				"COS_WRITE_SIDE_HOST=127.0.0.1", "COS_WRITE_SIDE_PORT=" + portOf(writeSide), "COS_READ_SIDE_ENABLED=true",
-				"COS_READ_SIDE_CONFIG__HOST__statement=127.0.0.1", "COS_READ_SIDE_CONFIG__PORT__statement=" + portOf(readSide),
-			}, "as", "chief-of-state", "run", "--data", filepath.Join(dir, "data"))
-		}
-		expect := func(want string, args ...string) {
-			t.Helper()
-			if got := execute(t, bank, []string{"COS=" + addr}, "", args...); strings.TrimSpace(got.stdout) != want {
-				t.Fatalf("cosbank %v: got %+v, want %q", args, got, want)
-			}
-		}
-
-		old := startMode(r.binary(t))
-		expect("a has 200 at revision 1", "open", "a", "200")
-		expect("a has 250 at revision 2", "credit", "a", "50")
-		awaitDelivery(t, old.grpc, "statement")
-		old.stop(t)
-
-		upgraded := startMode(current(t))
-		expect("a has 250 at revision 2", "get", "a")
-		expect("a has 220 at revision 3", "debit", "a", "30")
-		expect("", "debit", "a", "999")
-		gesta(t, upgraded.grpc, "", "subscriptions", "wait", "statement")
-		if text, err := os.ReadFile(statement); err != nil || strings.Count(string(text), "\n") != 3 {
+		dir := r.unpack(t, "chief-of-state.tar.gz")
+		b := startBank(t, current(t), dir)
+		b.expect("a has 250 at revision 2", "get", "a")
+		b.expect("a has 220 at revision 3", "debit", "a", "30")
+		b.expect("", "debit", "a", "999")
+		gesta(t, b.grpc, "", "subscriptions", "wait", "statement")
+		if text, err := os.ReadFile(filepath.Join(dir, "statement")); err != nil || strings.Count(string(text), "\n") != 3 {
 			t.Errorf("the read side should have received 3 events: %v\n%s", err, text)
 		}
-		expectEvents(t, awaitEvents(t, upgraded.grpc, "chief-of-state", 3),
+		expectEvents(t, awaitEvents(t, b.grpc, "chief-of-state", 3),
 			"a bank.v1.AccountOpened", "a bank.v1.AccountCredited", "a bank.v1.AccountDebited")
-		httpGet(t, probes, "/alive")
-		httpGet(t, probes, "/ready")
-		upgraded.stop(t)
+		httpGet(t, b.probes, "/alive")
+		httpGet(t, b.probes, "/ready")
+		b.stop(t)
 	})
 }
 
+// goetheMode is Goethe mode with the client goethecall.
+type goetheMode struct {
+	*process
+	t                     *testing.T
+	client, addr, metrics string
+}
+
+// goetheRecording is the content of goethe.json.
+type goetheRecording struct {
+	Confirmed map[string]string `json:"confirmed"` // by topic, what the consumer billing has received
+	Metrics   []string          `json:"metrics"`
+}
+
+func startGoethe(t *testing.T, program, dir string) *goetheMode {
+	g := &goetheMode{t: t, client: testbin.Build(t, "test/apps/goethecall"), addr: testkit.FreeAddr(t), metrics: testkit.FreeAddr(t)}
+	g.process = start(t, program, []string{
+		"PORT=" + portOf(g.addr), "GOETHE_PROMETHEUS_PORT=" + portOf(g.metrics), "STORAGE_FILE=" + filepath.Join(dir, "data"),
+	}, "as", "goethe")
+	awaitGoethe(t, g.client, g.addr)
+	return g
+}
+
+func (g *goetheMode) call(args ...string) string {
+	g.t.Helper()
+	got := execute(g.t, g.client, []string{"GOETHE_SERVER=" + g.addr}, "", args...)
+	if got.exit != 0 {
+		g.t.Fatalf("goethecall %v: %s", args, got.stderr)
+	}
+	return got.stdout
+}
+
+func recordGoethe(t *testing.T, r release) {
+	dir := t.TempDir()
+	g := startGoethe(t, r.binary(t), dir)
+	recording := goetheRecording{Confirmed: map[string]string{}}
+	for _, topic := range []string{"orders", "Not A Topic Name"} { // the second is stored as a key of another topic
+		g.call("produce", topic, "first")
+		g.call("produce", topic, "second")
+		recording.Confirmed[topic] = g.call("consume", topic, "billing")
+	}
+	for _, line := range metricKind.FindAllString(httpGet(t, g.metrics, "/metrics"), -1) {
+		if strings.Contains(line, "goethe_") {
+			recording.Metrics = append(recording.Metrics, line)
+		}
+	}
+	g.stop(t)
+	saveArchive(t, r.path("goethe"), dir)
+	saveJSON(t, r.path("goethe.json"), recording)
+}
+
 func TestGoetheUpgrade(t *testing.T) {
-	testkit.Slow(t, "runs a released binary")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		t.Parallel()
-		goethecall, data := testbin.Build(t, "test/apps/goethecall"), t.TempDir()
-		var addr, metrics string
-		startMode := func(program string) *process {
-			addr, metrics = testkit.FreeAddr(t), testkit.FreeAddr(t)
-			env := []string{"PORT=" + portOf(addr), "GOETHE_PROMETHEUS_PORT=" + portOf(metrics), "STORAGE_FILE=" + data}
-			p := start(t, program, env, "as", "goethe")
-			awaitGoethe(t, goethecall, addr)
-			return p
-		}
-		call := func(args ...string) string {
-			t.Helper()
-			got := execute(t, goethecall, []string{"GOETHE_SERVER=" + addr}, "", args...)
-			if got.exit != 0 {
-				t.Fatalf("goethecall %v: %s", args, got.stderr)
-			}
-			return got.stdout
-		}
-		topics := []string{"orders", "Not A Topic Name"} // the second is stored as a key of another topic
-
-		old, confirmed := startMode(r.binary(t)), map[string]string{}
-		for _, topic := range topics {
-			call("produce", topic, "first")
-			call("produce", topic, "second")
-			confirmed[topic] = call("consume", topic, "billing")
-		}
-		released := metricKind.FindAllString(httpGet(t, metrics, "/metrics"), -1)
-		old.stop(t)
-
-		upgraded := startMode(current(t))
-		for _, topic := range topics {
-			call("produce", topic, "third")
-			rest, all := call("consume", topic, "billing"), call("consume", topic, "audit")
+		var was goetheRecording
+		r.decode(t, "goethe.json", &was)
+		g := startGoethe(t, current(t), r.unpack(t, "goethe.tar.gz"))
+		for topic, confirmed := range was.Confirmed {
+			g.call("produce", topic, "third")
+			rest, all := g.call("consume", topic, "billing"), g.call("consume", topic, "audit")
 			_, fromSecond, _ := strings.Cut(all, "\n") // a consumer resumes at the last event that it confirmed
-			if strings.Count(all, "\n") != 3 || !strings.HasPrefix(all, confirmed[topic]) || rest != fromSecond {
-				t.Errorf("topic %q: consumed %q before and %q after the upgrade, of %q", topic, confirmed[topic], rest, all)
+			if strings.Count(all, "\n") != 3 || !strings.HasPrefix(all, confirmed) || rest != fromSecond {
+				t.Errorf("topic %q: consumed %q before and %q after the upgrade, of %q", topic, confirmed, rest, all)
 			}
 		}
-		now := httpGet(t, metrics, "/metrics")
-		for _, line := range released {
-			if strings.Contains(line, "goethe_") && !strings.Contains(now, line) {
+		now := httpGet(t, g.metrics, "/metrics")
+		for _, line := range was.Metrics {
+			if !strings.Contains(now, line) {
 				t.Errorf("the metrics lack %q", line)
 			}
 		}
-		upgraded.stop(t)
+		g.stop(t)
 	})
 }
 

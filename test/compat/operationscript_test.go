@@ -13,13 +13,13 @@ import (
 func TestOperationSession(t *testing.T) {
 	testkit.Slow(t, "runs a hundred commands")
 	t.Parallel()
-	forEachReleaseThat(t, release.hasActions, replay("operations.json", newOperationSession))
+	replay(t, "operations.json", newOperationSession, inProcess)
 }
 
-// TestOperationSessionWithOldClient replays the same session with the release's command line.
+// TestOperationSessionWithOldClient replays the same session with the previous release's command line.
 func TestOperationSessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasActions, replayWithOldClient("operations.json", newOperationSession))
+	replay(t, "operations.json", newOperationSession, previous.binary(t))
 }
 
 func newOperationSession(t *testing.T, server, program string) *session {

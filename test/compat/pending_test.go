@@ -22,7 +22,7 @@ func TestPendingWork(t *testing.T) {
 		s := openPending(t, r, current(t), inProcess)
 		db := openSQLite(t, s.dir)
 		expectRows(t, db, "select name from items order by id", "pen", "ink", "nib")
-		r.compareSession(t, was, s)
+		compareSession(t, was, s)
 		expectRows(t, db, "select concat_ws(' ', id, title, price, stock, old) from items order by id", "1 pen 1.25 5 7", "3 nib 0.5", "4 last 3 1")
 		expectRows(t, db, "select note from notes order by note", "a", "a", "b")
 		if r.hasViews() {
@@ -44,7 +44,7 @@ func TestBackupRepository(t *testing.T) {
 				t.Parallel()
 				was := r.read(t, "restored-"+at+".json")
 				s := openRestored(t, r.path("backup.tar.gz"), current(t), inProcess, at)
-				r.compareSession(t, was, s)
+				compareSession(t, was, s)
 				s.stopAndCheck(t)
 			})
 		}
@@ -57,8 +57,7 @@ var restoreTargets = []string{"latest", "before-erasure"}
 var pendingFlags = append([]string{"--timers-test-clock", "--timers-max-clock-jump", "0s"}, smallSegments...)
 
 func openPending(t *testing.T, r release, server, program string) *session {
-	dir := t.TempDir()
-	unpackArchive(t, r.path("pending.tar.gz"), dir)
+	dir := r.unpack(t, "pending.tar.gz")
 	s := openSession(t, server, program, dir, pendingFlags...)
 	s.serveTallies(planner)
 	return s

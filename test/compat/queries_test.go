@@ -14,16 +14,13 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// TestQueryResultTypes checks that queries return the column names, column types and value types of each release.
+// TestQueryResultTypes checks that queries return the column names, column types and value types of the previous release.
 // Values are not recorded, so a result may become more exact.
 func TestQueryResultTypes(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
-		t.Parallel()
-		was := r.read(t, "queries.json")
-		s := openViews(t, r, current(t), inProcess)
-		r.compare(t, was, s.resultTypes(slices.Sorted(maps.Keys(was))))
-	})
+	was := previous.read(t, "queries.json")
+	s := openViews(t, previous, current(t), inProcess)
+	compare(t, was, s.resultTypes(slices.Sorted(maps.Keys(was))))
 }
 
 //go:embed queries.sql

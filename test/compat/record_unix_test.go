@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -17,36 +18,36 @@ func TestRecord(t *testing.T) {
 	if *record == "" {
 		t.Skip("requires -record TAG")
 	}
-	r := releases[0]
+	r := previous
 	if r.name != *record {
 		t.Fatalf("%s is not the newest release; add it to releases in release_test.go", *record)
 	}
-	if _, err := os.Stat(r.path("corrected.json")); os.IsNotExist(err) {
-		must(t, os.MkdirAll(r.path(""), 0o755))
-		saveJSON(t, r.path("corrected.json"), map[string]string{})
-	}
+	must(t, os.MkdirAll(r.path(""), 0o755))
 	session := func(file string, script []exchange, open sessionOpener) func(*testing.T) {
 		return func(t *testing.T) {
 			saveJSON(t, r.path(file), recordSession(t, script, func() *session { return open(t, r.binary(t), r.binary(t)) }))
 		}
 	}
 	for name, part := range map[string]func(*testing.T){
-		"api":         func(t *testing.T) { recordAPI(t, r.source(t), r.path("api")) },
-		"commands":    func(t *testing.T) { saveJSON(t, r.path("commands.json"), commands(t, r.binary(t))) },
-		"settings":    func(t *testing.T) { saveJSON(t, r.path("settings.json"), settings(t, r.binary(t), givenSettings)) },
-		"session":     session("session.json", sessionScript, newSession),
-		"resources":   session("resources.json", resourceScript, newSession),
-		"operations":  session("operations.json", operationScript, newOperationSession),
-		"level8":      session("level8.json", level8Script, newOperationSession),
-		"level9":      session("level9.json", level9Script, newSession),
-		"level9data":  func(t *testing.T) { recordLevel9(t, r) },
-		"level10":     session("level10.json", level10Script, newStartedSession),
-		"level10data": func(t *testing.T) { recordLevel10(t, r) },
-		"views":       func(t *testing.T) { recordViews(t, r) },
-		"pending":     func(t *testing.T) { recordPending(t, r) },
-		"metrics":     func(t *testing.T) { saveJSON(t, r.path("metrics.json"), describedMetrics(t, r.source(t))) },
-		"folders":     func(t *testing.T) { recordDataDirs(t, r.binary(t), r.path("folders")) },
-		"stored":      func(t *testing.T) { recordStored(t, r) },
+		"api":          func(t *testing.T) { recordAPI(t, r.source(t), r.path("api")) },
+		"commands":     func(t *testing.T) { saveJSON(t, r.path("commands.json"), commands(t, r.binary(t))) },
+		"settings":     func(t *testing.T) { saveJSON(t, r.path("settings.json"), settings(t, r.binary(t), givenSettings)) },
+		"session":      session("session.json", sessionScript, newSession),
+		"resources":    session("resources.json", resourceScript, newSession),
+		"operations":   session("operations.json", operationScript, newOperationSession),
+		"level8":       session("level8.json", level8Script, newOperationSession),
+		"level9":       session("level9.json", level9Script, newSession),
+		"level9data":   func(t *testing.T) { recordLevel9(t, r) },
+		"level10":      session("level10.json", level10Script, newStartedSession),
+		"level10data":  func(t *testing.T) { recordLevel10(t, r) },
+		"summaries":    func(t *testing.T) { recordSummaries(t, r) },
+		"chiefofstate": func(t *testing.T) { recordChiefOfState(t, r) },
+		"goethe":       func(t *testing.T) { recordGoethe(t, r) },
+		"views":        func(t *testing.T) { recordViews(t, r) },
+		"pending":      func(t *testing.T) { recordPending(t, r) },
+		"metrics":      func(t *testing.T) { saveJSON(t, r.path("metrics.json"), describedMetrics(t, r.source(t))) },
+		"folders":      func(t *testing.T) { recordDataDirs(t, r.binary(t), r.path("folders")) },
+		"stored":       func(t *testing.T) { recordStored(t, r) },
 		"names": func(t *testing.T) {
 			tree := loadSource(t, r.source(t))
 			saveJSON(t, r.path("members.json"), jsonStructs(t, tree))
@@ -65,7 +66,7 @@ func recordPending(t *testing.T, r release) {
 		s := openSession(t, old, old, dir, pendingFlags...)
 		s.mustPlay(storePendingTopics)
 		s.serveTallies(planner)
-		s.mustPlay(storeRotatedToken) // raises the feature level, so that the source stores the defaults of new columns
+		s.mustPlay(storeRotatedToken)
 		storeMirror(t, s)
 		s.mustPlay(storePendingActions)
 		s.mustPlay(storeSharedSegments())
@@ -121,4 +122,24 @@ func storeMirror(t *testing.T, s *session) {
 		"alter table items add column stock int", "update items set stock = 5 where id = 1",
 		"alter table items add column shelf int default 9", "insert into items values (4, 'last', 3, 1)")
 	s.mustPlay([]exchange{jsonCommand("read shop.items").until(`"last"`), command("delete source shop")})
+}
+
+// recordCheckpoint saves the checkpoint of a source on the first shard, if a release is being recorded. The connector's
+// own tests decode it.
+func recordCheckpoint(t *testing.T, r release, data, name, kind string) {
+	if *record == "" {
+		return
+	}
+	copied := t.TempDir()
+	must(t, os.CopyFS(copied, os.DirFS(data)))
+	n := startNode(t, copied)
+	defer n.Stop()
+	all, _, _ := n.Host().Meta().Resources("source")
+	for _, s := range all {
+		if s.Name == name {
+			at, err := source.LoadCheckpoint(t.Context(), n.Host().Local(1), s.ID)
+			must(t, errorsOf(err, os.MkdirAll(r.path("checkpoints"), 0o755)))
+			must(t, os.WriteFile(r.path("checkpoints/"+kind+".json"), append(at, '\n'), 0o644))
+		}
+	}
 }

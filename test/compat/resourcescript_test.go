@@ -12,13 +12,13 @@ import (
 func TestResourceSession(t *testing.T) {
 	testkit.Slow(t, "runs hundreds of commands")
 	t.Parallel()
-	forEachReleaseThat(t, release.hasResources, replay("resources.json", newSession))
+	replay(t, "resources.json", newSession, inProcess)
 }
 
-// TestResourceSessionWithOldClient replays the same session with the release's command line.
+// TestResourceSessionWithOldClient replays the same session with the previous release's command line.
 func TestResourceSessionWithOldClient(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, release.hasResources, replayWithOldClient("resources.json", newSession))
+	replay(t, "resources.json", newSession, previous.binary(t))
 }
 
 // command returns a command whose arguments contain no spaces. jsonCommand also asks for JSON output.
@@ -192,13 +192,13 @@ var resourceScript = withCheckpoints([]exchange{
 	jsonCommand("access status --since 1h").shapeOnly(), httpRequest("GET /v1/access").shapeOnly(),
 	command("access block token:web"), command("access unblock token:web"),
 	post("POST /v1/access/block", `{"subject":"token:web"}`), post("POST /v1/access/unblock", `{"subject":"token:web"}`),
-	command("access close"), command("access close --force --token-file {dir}/ops.token"),
+	command("access enable"), command("access enable --force --token-file {dir}/ops.token"),
 	command("read orders"), command("read orders --token-file {dir}/billing.token"),
 	command("read audit --token-file {dir}/billing.token"), jsonCommand("whoami --token-file {dir}/billing.token"),
 	httpRequest("GET /v1/topics/orders/events"), httpRequest("GET /v1/whoami", "Authorization", "Bearer {saved}"),
 	httpRequest("GET /v1/topics/audit/events", "Authorization", "Bearer {saved}"), httpRequest("GET /v1/whoami", "Authorization", "Bearer nonsense"),
 	post("POST /v1/access/open", `{}`, "Authorization", "Bearer {saved}"),
-	command("access open --token-file {dir}/ops.token"), post("POST /v1/access/close", `{}`), post("POST /v1/access/open", `{}`),
+	command("access disable --token-file {dir}/ops.token"), post("POST /v1/access/close", `{}`), post("POST /v1/access/open", `{}`),
 
 	// Every field of the YAML, and its stored form.
 	command("shards add"), command("apply - --force").with(everyField), jsonCommand("get"),

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
 )
 
-// retentionTopic is a topic that gets a strict retention policy once all nodes support retention. It has its own shard, and each
+// retentionTopic is a topic that gets a strict retention policy after the upgrade. It has its own shard, and each
 // event's ID equals its revision.
 const (
 	retentionTopic     = "beats"
@@ -73,22 +73,6 @@ func (b *retentionLoad) appendLive(ctx context.Context, c *client.Client) error 
 	}
 	b.live.Store(next)
 	return nil
-}
-
-// checkDeletionRejected checks that every node rejects deletion while any node does not support it.
-func (b *retentionLoad) checkDeletionRejected(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
-	t.Helper()
-	for _, n := range f.Nodes() {
-		c := dialOnly(t, n)
-		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(retentionTopicSpec)}}, client.Immediately())
-		_, deleted := c.DeleteStream(ctx, retentionTopic, initialStreams[0], false)
-		_, erased := c.Erase(ctx, retentionTopic, initialStreams[:1], client.EraseOptions{Now: true})
-		for _, err := range []error{ruled, deleted, erased} {
-			if client.CodeOf(err) != client.CodeUnsupported {
-				t.Errorf("%s did not reject deletion although another node does not support it: %v", n.ID, err)
-			}
-		}
-	}
 }
 
 // dialOnly returns a client that connects to one node and never to the others that it discovers.

@@ -41,11 +41,6 @@ var givenSettings = map[string]any{
 	"compress_after": "12h", "refold": "false", "erase_every": "6h",
 }
 
-// renamedSettings maps released names to the names under which the server logs those settings now.
-var renamedSettings = map[string]string{
-	"http_answer_timeout": "http_write_timeout", "disk_floor": "min_free_disk", "door_caller": "compat_subject",
-}
-
 // settings passes settings to a server by file, environment variable and flag, and returns the effective values that it
 // logs.
 func settings(t *testing.T, program string, given map[string]any) any {
@@ -109,11 +104,6 @@ func logSettings(t *testing.T, program, dir string, variables, flags []string) m
 			delete(line, "time")
 			delete(line, "msg")
 			delete(line, "limits_at_default")
-			for old, name := range renamedSettings {
-				if value, ok := line[name]; ok {
-					line[old] = value
-				}
-			}
 			return map[string]any(line)
 		}
 		if t.Log(lines.Text()); strings.Contains(lines.Text(), "already in use") {

@@ -24,7 +24,7 @@ func TestStoredResources(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "stored.json")
 		s := openStored(t, r, current(t), inProcess)
-		r.compareSession(t, was, s)
+		compareSession(t, was, s)
 
 		db := openSQLite(t, s.dir)
 		expectRows(t, db, "select count(*) from deliveries", "5")
@@ -33,8 +33,9 @@ func TestStoredResources(t *testing.T) {
 	})
 }
 
-// stopAndCheck stops the server and checks its data directory for corruption.
+// stopAndCheck waits for the current feature level, stops the server, and checks its data directory for corruption.
 func (s *session) stopAndCheck(t *testing.T) {
+	awaitUpgrade(t, dial(t, s.p.grpc))
 	s.p.stop(t)
 	if checked := execute(t, inProcess, nil, "", "check", s.dir+"/data"); checked.exit != 0 {
 		t.Errorf("gesta check failed: %s%s", checked.stdout, checked.stderr)
@@ -42,8 +43,7 @@ func (s *session) stopAndCheck(t *testing.T) {
 }
 
 func openStored(t *testing.T, r release, server, program string) *session {
-	dir := t.TempDir()
-	unpackArchive(t, r.path("stored.tar.gz"), dir)
+	dir := r.unpack(t, "stored.tar.gz")
 	s := openSession(t, server, program, dir, smallSegments...)
 	s.serveTallies()
 	return s
@@ -175,7 +175,7 @@ var storeAccess = []exchange{
 	command("tokens create ops").saveAs("ops.token"), command("tokens create billing --expires 3650d").saveAs("billing.token"),
 	command("tokens create revoked").saveAs("revoked.token"), command("tokens revoke revoked"),
 	command("tokens create blocked").saveAs("blocked.token"), command("access block token:blocked"),
-	apply(accessRules, ""), command("access close --force --token-file {dir}/ops.token"),
+	apply(accessRules, ""), command("access enable --force --token-file {dir}/ops.token"),
 }
 
 // reopenScript does not depend on the time that has passed since the directory was recorded.
@@ -184,7 +184,7 @@ var reopenScript = append([]exchange{
 	command("whoami --token-file {dir}/blocked.token"), jsonCommand("whoami --token-file {dir}/ops.token"),
 	jsonCommand("access check token:billing append orders --token-file {dir}/ops.token"),
 	jsonCommand("access check token:billing append audit --token-file {dir}/ops.token"),
-	jsonCommand("tokens list --token-file {dir}/ops.token"), command("access open --token-file {dir}/ops.token"),
+	jsonCommand("tokens list --token-file {dir}/ops.token"), command("access disable --token-file {dir}/ops.token"),
 
 	jsonCommand("get"), jsonCommand("history topic audit"), jsonCommand("topics list"),
 	jsonCommand("read orders"), jsonCommand("read orders --schema latest"), command(`append orders/o-3 OrderPlaced {"customer":3}`),

@@ -42,52 +42,27 @@ func TestSettings(t *testing.T) {
 func TestSession(t *testing.T) {
 	testkit.Slow(t, "runs hundreds of commands")
 	t.Parallel()
-	forEachRelease(t, replay("session.json", newSession))
+	replay(t, "session.json", newSession, inProcess)
 }
 
-// replay returns a check that plays a release's recorded script with the current code. Releases that were recorded
-// with the same script share one run, so the check must not run in parallel.
-func replay(file string, open sessionOpener) func(*testing.T, release) {
-	played := map[string][]exchange{}
-	return func(t *testing.T, r release) {
-		was := r.read(t, file)
-		script, key := scriptOf(t, was), ""
-		for _, x := range script {
-			key += jsonText([]any{x.Run, x.Input, x.Request, x.Header, x.Until, x.Save})
-		}
-		if played[key] == nil {
-			played[key] = r.play(t, was, open(t, current(t), inProcess))
-		}
-		r.compare(t, was, map[string]any{"session": played[key]})
-	}
+// replay plays a recorded script of the previous release against the current server. program runs the commands.
+func replay(t *testing.T, file string, open sessionOpener, program string) {
+	compareSession(t, previous.read(t, file), open(t, current(t), program))
 }
 
-// replayWithOldClient returns a check that plays a release's recorded script with its own command line against the
-// current server.
-func replayWithOldClient(file string, open sessionOpener) func(*testing.T, release) {
-	return func(t *testing.T, r release) {
-		t.Parallel()
-		was, old := r.read(t, file), r.binary(t)
-		r.compareSession(t, was, open(t, current(t), old))
-	}
-}
-
-// TestOldPrograms runs the release's command line, including its client and handlers, against the current server.
+// TestOldPrograms runs the previous release's command line, including its client and handlers, against the current server.
 func TestOldPrograms(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
-		was, old := r.read(t, "session.json"), r.binary(t)
-		script := list(was["session"])
-		was["session"] = script[:slices.IndexFunc(script, func(x any) bool { return object(x)["request"] != nil })] // commands come first
-		s := newSession(t, current(t), old)
-		r.compareSession(t, was, s)
-		for _, x := range s.runScript([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
-			if x.Exit != 0 {
-				t.Errorf("gesta %s of %s exited with %d", strings.Join(x.Run, " "), r.name, x.Exit)
-			}
+	was, old := previous.read(t, "session.json"), previous.binary(t)
+	script := list(was["session"])
+	was["session"] = script[:slices.IndexFunc(script, func(x any) bool { return object(x)["request"] != nil })] // commands come first
+	s := newSession(t, current(t), old)
+	compareSession(t, was, s)
+	for _, x := range s.runScript([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
+		if x.Exit != 0 {
+			t.Errorf("gesta %s of %s exited with %d", strings.Join(x.Run, " "), previous.name, x.Exit)
 		}
-	})
+	}
 }
 
 func scriptOf(t *testing.T, was map[string]any) (script []exchange) {
@@ -97,52 +72,26 @@ func scriptOf(t *testing.T, was map[string]any) (script []exchange) {
 	return script
 }
 
-// checkRecorded compares a recorded file of each release with the current result.
+// checkRecorded compares a recorded file of the previous release with the current result.
 func checkRecorded(t *testing.T, file string, today func(t *testing.T, was map[string]any) any) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
-		was := r.read(t, file)
-		r.compare(t, was, today(t, was))
-	})
+	was := previous.read(t, file)
+	compare(t, was, today(t, was))
 }
 
-// compare reports every incompatibility that is not a listed correction.
-func (r release) compare(t *testing.T, was map[string]any, is any) {
+// compare reports every incompatibility that is not allowed.
+func compare(t *testing.T, was map[string]any, is any) {
 	t.Helper()
 	for _, reason := range differences("", was, asJSON(t, is)) {
-		r.report(t, withExchangeName(was, reason))
+		report(t, withExchangeName(was, reason))
 	}
 }
 
-// compareSession replays a recorded session and compares the results.
-func (r release) compareSession(t *testing.T, was map[string]any, s *session) {
+// compareSession replays a recorded session and compares the results. It does not wait for a status to lose a difference
+// that is allowed.
+func compareSession(t *testing.T, was map[string]any, s *session) {
 	t.Helper()
-	r.compare(t, was, map[string]any{"session": r.play(t, was, s)})
-}
-
-// play replays a recorded session. It does not wait for a status to lose a difference that is a listed correction.
-func (r release) play(t *testing.T, was map[string]any, s *session) []exchange {
-	isCorrected := func(difference string) bool { return r.isCorrected(t, withExchangeName(was, difference)) }
-	return s.runAccepting(scriptOf(t, was), isCorrected)
-}
-
-// isCorrected reports whether corrected.json lists a difference.
-func (r release) isCorrected(t *testing.T, difference string) bool {
-	for pattern := range r.read(t, "corrected.json") {
-		if regexp.MustCompile(pattern).MatchString(difference) {
-			return true
-		}
-	}
-	return false
-}
-
-// report fails the test with an incompatibility, unless corrected.json lists it.
-func (r release) report(t *testing.T, difference string) {
-	t.Helper()
-	if r.isCorrected(t, difference) {
-		return
-	}
-	t.Errorf("%s\nIf this corrects a fault of %s, add it to %s", difference, r.name, r.path("corrected.json"))
+	accepts := func(difference string) bool { return isAllowed(withExchangeName(was, difference)) }
+	compare(t, was, map[string]any{"session": s.runAccepting(scriptOf(t, was), accepts)})
 }
 
 // decode reads a recorded JSON file into v.

@@ -14,68 +14,119 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
 )
 
-// TestRollingUpgrade upgrades three nodes one after another under load, and checks that no acknowledged write is lost.
-// If the release has resources, a source and subscriptions run meanwhile, and old and new nodes take turns as leader.
-// If it has actions, so do timers, actions and a backup. If it has views, so do views and transactions.
+// TestRollingUpgrade upgrades three nodes of the previous release one after another under load, and checks that no
+// acknowledged write is lost. The first node rolls back once.
+//
+// One cluster uses no resources, so that it starts at level 2. The other runs a source, subscriptions, timers, actions, a
+// backup, views and transactions, while old and new nodes take turns as leader.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
-		program, dir := newProgram(t, fastRetentionName, r.binary(t)), t.TempDir()
-		releasedHandler := buildScaledHandler(t)
-		ctx, cancel := context.WithTimeout(t.Context(), 6*testTimeout)
-		defer cancel()
-		f, err := localcluster.New(localcluster.Options{Program: string(program), Args: smallSegments, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { f.Close(context.Background()) })
-		must(t, f.StartAll(ctx))
-		w := &workload{c: dial(t, f.Addrs()...)}
-		serveTally(t, w.c)
-		handlers := startMixedFleet(t, ctx, releasedHandler, f)
-		w.beats.fill(t, ctx, w.c)
-		end := w.begin(t, ctx)
-		t.Cleanup(end)
-		var p *pipelines
-		if r.hasResources() {
-			p = startPipelines(t, ctx, r, w, f, dir)
-		}
-		w.awaitProgress(t, ctx, "all nodes ran the release")
-		program.switchTo(t, testBinary(t))
-		for i, n := range f.Nodes() {
-			must(t, f.Stop(n))
-			w.awaitProgress(t, ctx, n.ID+" was down")
-			must(t, f.Start(n))
-			must(t, f.WaitReady(ctx, n))
-			must(t, f.WaitStable(ctx))
-			w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
-			until(t, ctx, n.ID+" has registered its new version", func() bool { return w.upgraded(t, ctx) == i+1 })
-			handlers.checkBothServe(t, ctx)
-			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || r.hasResources())
-			if i+1 < len(f.Nodes()) && !r.hasResources() {
-				w.beats.checkDeletionRejected(t, ctx, f)
-			}
-			if old := f.Nodes()[len(f.Nodes())-1]; n != old && p != nil {
-				p.moveLeadership(t, ctx, n, old)
-				p.moveLeadership(t, ctx, old, n)
-			}
-		}
-		w.beats.remove(t, ctx, w.c)
-		again := f.Nodes()[1]
-		must(t, f.Kill(again))
-		w.awaitProgress(t, ctx, again.ID+" was killed")
-		must(t, f.Start(again))
-		must(t, f.WaitReady(ctx, again))
-		must(t, f.WaitStable(ctx))
-		end()
-		w.check(t, ctx)
-		w.beats.check(t, ctx, f)
-		if p != nil {
-			p.check(t, ctx)
-		}
-		handlers.checkFollowsLeader(t, ctx, f)
+	t.Run("level 2", func(t *testing.T) {
+		u := startUpgrade(t)
+		awaitLevel(t, u.w.c, 2)
+		u.roll()
 	})
+	t.Run("all features", func(t *testing.T) {
+		u := startUpgrade(t)
+		u.pipelines = startPipelines(t, u.ctx, u.w, u.f, u.dir)
+		u.view = startSlowView(t, u.ctx, u.f)
+		u.roll()
+	})
+}
+
+// rollingUpgrade is a cluster under load, whose nodes run the binary that program linked to when they started.
+type rollingUpgrade struct {
+	t        *testing.T
+	ctx      context.Context
+	program  program
+	dir      string
+	f        *localcluster.Fleet
+	w        *workload
+	endLoad  func()
+	handlers *mixedFleet
+
+	// These are nil if the cluster uses no resources.
+	pipelines *pipelines
+	view      *slowView
+}
+
+func startUpgrade(t *testing.T) *rollingUpgrade {
+	u := &rollingUpgrade{t: t, program: newProgram(t, fastRetentionName, previous.binary(t)), dir: t.TempDir()}
+	releasedHandler := buildScaledHandler(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*testTimeout)
+	t.Cleanup(cancel)
+	f, err := localcluster.New(localcluster.Options{
+		Program: string(u.program), Args: smallSegments, Dir: u.dir, Nodes: 3,
+		GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0",
+	})
+	must(t, err)
+	t.Cleanup(func() { f.Close(context.Background()) })
+	must(t, f.StartAll(ctx))
+	u.ctx, u.f, u.w = ctx, f, &workload{c: dial(t, f.Addrs()...)}
+	serveTally(t, u.w.c)
+	u.handlers = startMixedFleet(t, ctx, releasedHandler, f)
+	u.w.beats.fill(t, ctx, u.w.c)
+	u.endLoad = u.w.begin(t, ctx)
+	t.Cleanup(u.endLoad)
+	u.w.awaitProgress(t, ctx, "all nodes ran the release")
+	return u
+}
+
+func (u *rollingUpgrade) roll() {
+	t, ctx, nodes := u.t, u.ctx, u.f.Nodes()
+	first, last := nodes[0], nodes[len(nodes)-1]
+	u.restart(first, testBinary(t), 1)
+	u.restart(first, previous.binary(t), 0)
+	for i, n := range nodes {
+		u.restart(n, testBinary(t), i+1)
+		if n != last && u.pipelines != nil {
+			u.pipelines.moveLeadership(t, ctx, n, last)
+			u.pipelines.moveLeadership(t, ctx, last, n)
+		}
+	}
+
+	u.w.beats.remove(t, ctx, u.w.c)
+	again := nodes[1]
+	must(t, u.f.Kill(again))
+	u.w.awaitProgress(t, ctx, again.ID+" was killed")
+	must(t, u.f.Start(again))
+	must(t, u.f.WaitReady(ctx, again))
+	must(t, u.f.WaitStable(ctx))
+	u.endLoad()
+	u.w.check(t, ctx)
+	u.w.beats.check(t, ctx, u.f)
+	if u.pipelines != nil {
+		u.pipelines.check(t, ctx)
+		u.view.check()
+	}
+	u.handlers.checkFollowsLeader(t, ctx, u.f)
+}
+
+// restart restarts a node with another binary, after which the given number of nodes run the current code.
+func (u *rollingUpgrade) restart(n *localcluster.Node, binary string, upgraded int) {
+	t, ctx := u.t, u.ctx
+	isComplete := upgraded == len(u.f.Nodes())
+	must(t, u.f.Stop(n))
+	u.w.awaitProgress(t, ctx, n.ID+" was down")
+	u.program.switchTo(t, binary)
+	if u.view != nil && upgraded > 0 && !isComplete {
+		u.view.startDuringBuild(n)
+	} else {
+		must(t, u.f.Start(n))
+	}
+	must(t, u.f.WaitReady(ctx, n))
+	must(t, u.f.WaitStable(ctx))
+	u.w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were upgraded", upgraded))
+	until(t, ctx, n.ID+" has registered its version", func() bool { return u.w.upgraded(t, ctx) == upgraded })
+	if isComplete {
+		awaitUpgrade(t, u.w.c)
+	} else {
+		awaitLevel(t, u.w.c, previous.level)
+	}
+	u.handlers.checkBothServe(t, ctx)
+	if u.view != nil && upgraded == 0 {
+		u.view.awaitBuilt(n) // the previous release is ready before it has rebuilt its views
+	}
 }
 
 func must(t *testing.T, err error) {
@@ -220,27 +271,6 @@ func (w *workload) upgraded(t *testing.T, ctx context.Context) (n int) {
 		}
 	}
 	return n
-}
-
-// importHistory appends to a stream that starts above revision 1. This must be rejected until all nodes are upgraded.
-func (w *workload) importHistory(t *testing.T, ctx context.Context, upgraded bool) {
-	t.Helper()
-	left := client.Append{Topic: "history", Key: "a", FirstRevision: 57, Events: []client.Event{{ID: "57", Type: "Kept"}}}
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		r, err := w.c.Append(ctx, left)
-		switch code := client.CodeOf(err); {
-		case err == nil && upgraded && r.Streams[0].FirstRevision == 57:
-			return
-		case code == client.CodeUnsupported && !upgraded:
-			return
-		// otherwise the last node has not reported its feature level yet
-		case code != client.CodeUnsupported || ctx.Err() != nil:
-			t.Fatalf("importing a history (all nodes upgraded: %v): %+v, %v", upgraded, r, err)
-		}
-		<-tick.C
-	}
 }
 
 // check finds all that was acknowledged where it was, and nothing twice.

@@ -25,7 +25,7 @@ func TestStoredViews(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "views.json")
 		s := openViews(t, r, current(t), inProcess)
-		r.compareSession(t, was, s)
+		compareSession(t, was, s)
 		s.stopAndCheck(t)
 	})
 }
@@ -38,7 +38,7 @@ func TestRestoredViews(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "views-restored.json")
 		s := openRestored(t, r.path("views-backup.tar.gz"), current(t), inProcess, "latest")
-		r.compareSession(t, was, s)
+		compareSession(t, was, s)
 		s.stopAndCheck(t)
 	})
 }
@@ -48,8 +48,7 @@ func TestStoredTransactionsAreDeduplicated(t *testing.T) {
 	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
 		var recorded time.Time
 		r.decode(t, "views-time.json", &recorded)
-		dir := t.TempDir()
-		unpackArchive(t, r.path("views.tar.gz"), dir)
+		dir := r.unpack(t, "views.tar.gz")
 		must(t, os.Rename(filepath.Join(dir, "data"), filepath.Join(dir, "n1")))
 		testcluster.Run(t, func(t *testing.T) {
 			c := open(t, dir, recorded).Client
@@ -72,8 +71,7 @@ func jsonAdd(key, data string) client.Command {
 }
 
 func openViews(t *testing.T, r release, server, program string) *session {
-	dir := t.TempDir()
-	unpackArchive(t, r.path("views.tar.gz"), dir)
+	dir := r.unpack(t, "views.tar.gz")
 	s := openSession(t, server, program, dir, smallSegments...)
 	s.serveTallies()
 	return s
