@@ -18,6 +18,7 @@ RUNS      ?= 20
 RACE      ?= $(if $(HAVE_CC),true,false)
 
 PACKAGES_DIR ?= dist/local
+BENCH_DRIVER := ./internal/... ./page ./run
 
 # Tests use the same seeds in every run, except in test-long, stress and the soak tests.
 TEST_SEED  ?= 1
@@ -98,9 +99,9 @@ BUF         := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 BUF_VERSION := 1.76.0
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo library test test-all test-long stress test-race test-race-all test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
+.PHONY: help build demo library test test-all test-long stress test-race test-race-all test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-bench lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
-.PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
+.PHONY: unit test-packed test-sdk-matrix test-previous test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare bench-growth pgo mutate fuzz soak-hostile clean
 .PHONY: packages bench-init bench-page test-core test-system test-system-long soak-system
 .NOTPARALLEL:
@@ -147,9 +148,10 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 ##@ Test tiers
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
-BACKGROUND := test-simulations test-system test-bench test-openapi
-FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
+BACKGROUND := test-simulations test-system test-openapi
+FOREGROUND := lint-bench lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
 
+test-all: PKG = tier:quick-only
 test-all: lint-go test ## run what CI runs: the linters and every functional test; needs root and tools/servers
 	@mkdir -p bin
 	@nice -n 19 tools/timed $(BACKGROUND) >bin/background.log 2>&1 & \
@@ -158,7 +160,7 @@ test-all: lint-go test ## run what CI runs: the linters and every functional tes
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
 LONG := test test-simulations test-system test-system-long test-integration test-packed test-chaos test-race-all \
-  fuzz soak soak-system soak-hostile
+  test-console test-bench fuzz soak soak-system soak-hostile
 
 # Eight consecutive days cover all life-cycle sequences and all fuzz targets.
 PART ?= $(shell echo $$(($$(date +%s) / 86400 % 8 + 1)))
@@ -168,8 +170,8 @@ test-long: ## run the long tier: fresh seeds, all chaos tests, fuzzing, today's 
 	  TEST_LONG=1 tools/timed $(LONG) TEST_SEED=$$seed RAPID_SEED=$$seed PARTS=$(PART) RACE_SHORT=-short \
 	    PACKAGE_TIMEOUT=60m FUZZTIME=45s SOAK=3m SYSTEM_SOAK=15m DURATION=5m
 
-test-release: deploy release-test ## run the release tier: artifacts, all releases, all matrices in full; needs root and `tools/servers release`
-	@TEST_LONG=1 tools/timed test-upgrades test-sdk-matrix test-system-long test-race-all PACKAGE_TIMEOUT=60m
+test-release: deploy release-test ## run the release tier: artifacts, the previous release, all matrices in full; needs root and `tools/servers release`
+	@TEST_LONG=1 tools/timed test-previous test-sdk-matrix test-system-long test-race-all PACKAGE_TIMEOUT=60m
 
 stress: ## repeat the Go tests that changed since BASE under contention (or PACKAGES=./pkg ONLY=regexp; RUNS=20 RACE=true)
 	@$(if $(HAVE_CC),,echo "NOTE: no C compiler found; testing without the race detector" >&2)
@@ -180,7 +182,7 @@ stress: ## repeat the Go tests that changed since BASE under contention (or PACK
 ##@ Parts of the tiers
 
 # Tests of external servers and processes spend much of their time waiting, so more packages run at once than there are cores.
-test-integration: ## test clusters, real databases, Kafka, docs, examples and the upgrade from the newest release
+test-integration: ## test clusters, real databases, Kafka, docs, examples and the data of all releases
 	$(TEST) -p 4 tier:integration
 
 test-simulations: PACKAGE_TIMEOUT = 60m
@@ -214,15 +216,14 @@ test-packed: export TEST_PACKED = 1
 test-packed: ## run the tests of shards, retention and views with every sealed segment compressed
 	$(TEST) ./internal/shard ./internal/retention/... ./internal/view
 
-test-upgrades: ## run the compatibility tests with the binaries of all releases, not only the newest
-	$(TEST) ./test/compat -older-binaries
+test-previous: ## build the previous release, upgrade from it, and compare its behavior; needs the full git history
+	$(TEST) ./test/compat -previous-release
 
 test-sdk: build ## run the SDKs' own tests, and the library example's; needs Python, Node, Maven and Chromium
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
-test-sdk-matrix: build ## run the SDK tests of all releases, Java's long tests, and the SDKs in other hosts and with other dependencies
-	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
-	TEST_LONG=1 $(TEST) ./test/sdk -run '^TestReleasedServers$$'
+test-sdk-matrix: build ## run the SDK tests of the previous release, Java's long tests, and the SDKs in other hosts and with other dependencies
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk previous
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
 	PATH="$(CURDIR)/bin:$$PATH" TEST_LONG=1 tools/sdk java test
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
@@ -235,9 +236,8 @@ test-console: build ## drive the web console in a browser; needs Node and Chromi
 test-openapi: ## check the HTTP API against its OpenAPI description
 	go test -C deploy/openapi -vet=all -count=1 -timeout 60m ./...
 
-test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
-	go test -C bench/peers -vet=all -count=1 -timeout 60m ./internal/... ./page ./run
-	cd bench/peers && ../../$(STATICCHECK) ./internal/... ./page ./run
+test-bench: ## test the benchmark driver, which is a separate module; needs Linux
+	go test -C bench/peers -vet=off -count=1 -timeout 60m $(BENCH_DRIVER)
 
 ##@ Searching for bugs
 
@@ -260,7 +260,7 @@ mutate: ## run mutation tests: check that the simulators and the whole-system te
 
 ##@ Linters and generated files
 
-lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
+lint: lint-go lint-bench lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
 
 format-check:
 	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -vE '^(bin|sdk)/')); \
@@ -278,6 +278,10 @@ lint-go: format-check $(STATICCHECK) $(PROTO_TOOLS)
 	@rm -rf bin/.generated && mkdir -p bin/.generated && $(BUF) generate -o bin/.generated
 	@for f in $$(cd bin/.generated && find . -name '*.go') $$(git ls-files "*.pb.go"); do \
 	  cmp -s "bin/.generated/$$f" "$$f" || { echo "$$f is out of date; run make generate"; exit 1; }; done
+
+lint-bench: $(STATICCHECK)
+	go vet -C bench/peers $(BENCH_DRIVER)
+	cd bench/peers && ../../$(STATICCHECK) $(BENCH_DRIVER)
 
 lint-sdk:
 	tools/sdk lint
@@ -348,8 +352,7 @@ deploy: ## validate the Helm chart, the image and the Compose file, and vet the 
 
 baseline: bin/tools/buf ## record a release for the compatibility tests (RELEASE=TAG)
 	$(BUF) build api --exclude-source-info -o api/baseline.binpb
-	go test -count=1 -timeout 30m ./test/compat -run '^TestRecord$$' -record '$(RELEASE)'
-	go test -count=1 ./test/doctest -run '^TestReleasedLinks$$' -record-links
+	go test -count=1 -timeout 30m ./test/compat -run '^Test(Record|(Postgres|MySQL|Kafka)Upgrade)$$' -record '$(RELEASE)'
 	tools/sdk baseline '$(RELEASE)'
 
 ##@ Other

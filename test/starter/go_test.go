@@ -21,17 +21,23 @@ func installGo(t *testing.T, source string) *project {
 	return p
 }
 
-func TestGo(t *testing.T) {
+func TestGoLinters(t *testing.T) {
 	t.Parallel()
 	p := installGo(t, root)
 	if strings.Contains(p.run("go list -deps -test ./..."), "github.com/gesta-db/gesta/internal/") {
 		t.Fatal("the project imports the server, which takes minutes to compile")
 	}
-	if out := p.run("go test -vet=off -v ./..."); strings.Count(out, "--- PASS") != 2 {
-		t.Errorf("want two passing tests:\n%s", out)
-	}
 	if out := p.run("gofmt -l . && go vet ./..."); out != "" {
 		t.Errorf("the linters report:\n%s", out)
+	}
+}
+
+func TestGo(t *testing.T) {
+	testkit.Long(t, "CI runs the Python template")
+	t.Parallel()
+	p := installGo(t, root)
+	if out := p.run("go test -vet=off -v ./..."); strings.Count(out, "--- PASS") != 2 {
+		t.Errorf("want two passing tests:\n%s", out)
 	}
 
 	app := p.startDev("PORT")

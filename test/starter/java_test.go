@@ -42,10 +42,16 @@ func copyJavaSources(t *testing.T) string {
 	return clone
 }
 
+func TestJavaLinters(t *testing.T) {
+	t.Parallel()
+	testbin.Need(t, "mvn", "javac")
+	newProject(t, "java", root).run("mvn -B spotless:check", "JAVA_TOOL_OPTIONS="+quickJVM+" "+os.Getenv("JAVA_TOOL_OPTIONS"))
+}
+
 func TestJava(t *testing.T) {
+	testkit.Long(t, "CI runs the Python template")
 	t.Parallel()
 	p := installJava(t, copyJavaSources(t))
-	p.run("mvn -B spotless:check") // apart, because the JVM warns about the formatter
 	out := p.run("mvn -B test")
 	if !strings.Contains(out, "Tests run: 2, Failures: 0, Errors: 0, Skipped: 0") {
 		t.Errorf("want two passing tests:\n%s", out)

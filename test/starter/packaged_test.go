@@ -47,11 +47,17 @@ func TestPackaged(t *testing.T) {
 		p.followChecklist()
 	})
 
+	t.Run("typescript linters", func(t *testing.T) {
+		t.Parallel()
+		newProject(t, "typescript", packages).run("npm install --prefer-offline --no-audit --no-fund && npm run lint")
+	})
+
 	t.Run("typescript", func(t *testing.T) {
+		testkit.Long(t, "CI runs the Python template")
 		t.Parallel()
 		p := newProject(t, "typescript", packages)
 		p.run("npm install --prefer-offline --no-audit --no-fund")
-		p.run("npm test && npm run lint")
+		p.run("npm test")
 
 		app := p.startDev("PORT")
 		app.checkRoutes()

@@ -59,6 +59,8 @@ func (t tier) includes(p testPackage) bool {
 	switch t {
 	case quick:
 		return r.short == t
+	case quickOnly:
+		return quick.includes(p) && !integration.includes(p)
 	case core:
 		isCore := slices.ContainsFunc(corePackages, func(pattern string) bool { return matches(pattern, p.path) })
 		return r.short == quick && isCore

@@ -6,6 +6,7 @@ type tier string
 const (
 	none        tier = ""
 	quick       tier = "quick"       // make test, with -short
+	quickOnly   tier = "quick-only"  // make test in CI, which omits the packages that integration runs in full
 	core        tier = "core"        // make test-core, with -short: the packages of quick that corePackages lists
 	integration tier = "integration" // make test-integration, which omits the packages that quick runs in full
 	simulations tier = "simulations" // make test-simulations

@@ -18,7 +18,7 @@ func TestTiers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var inMakefile []tier
-	for _, match := range regexp.MustCompile(`(?m)^\t.*tier:([a-z-]+)`).FindAllSubmatch(makefile, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^[^#].*tier:([a-z-]+)`).FindAllSubmatch(makefile, -1) {
 		inMakefile = append(inMakefile, tier(match[1]))
 	}
 
@@ -36,12 +36,12 @@ func TestTiers(t *testing.T) {
 		}
 	}
 	for path, want := range map[string][]tier{
-		"./api/position":   {core, quick},
+		"./api/position":   {core, quick, quickOnly},
 		"./internal/shard": {core, integration, quick, race, raceAll},
 		"./internal/view":  {integration, quick, raceViews},
 		"./test/queries":   {integration, quick, raceViews},
 		"./test/doctest":   {integration},
-		"./test/sim":       {quick, simulations},
+		"./test/sim":       {quick, quickOnly, simulations},
 		"./test/sim/whole": {simulations},
 		"./test/system":    {system},
 		"./test/chaos":     {chaos},
