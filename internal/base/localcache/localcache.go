@@ -1,8 +1,8 @@
 // Package localcache stores the progress of a node's scans, so that a restart need not repeat them.
 //
 // A file holds a big-endian CRC-32C, followed by the JSON that it covers. A missing or corrupt file is a cache miss.
-// A file may be arbitrarily old, because writes can fail and release 0.5 ignores the directory, so a value must identify
-// what it describes. Erasures do not reach the files, so a value must contain no keys or event data.
+// A file may be arbitrarily old, because writes can fail, so a value must identify what it describes.
+// Erasures do not reach the files, so a value must contain no keys or event data.
 package localcache
 
 import (
