@@ -90,7 +90,7 @@ func upgradeSQL(t *testing.T, kind, server, placeholder string, open func(*url.U
 		address.Path = "/" + name
 		return connect(*address)
 	}
-	upgradeDatabase(t, previous, create("shop"), create("copy"), placeholder)
+	upgradeDatabase(t, previous, create("upgraded_shop"), create("upgraded_copy"), placeholder)
 }
 
 func execSQL(t *testing.T, db *sql.DB, statements ...string) {

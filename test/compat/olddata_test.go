@@ -94,6 +94,9 @@ func expectUnrecordedPast(t *testing.T, c *client.Client, at string) {
 
 // In removals.tar.gz, 0.7 has compacted and trimmed the topic beats, with records of the causes, and has erased an owner
 // from invoices. After a rollback, 0.5 compacted prices and trimmed beats again. The causes must be inferred only once.
+//
+// The trimmed segments also had a resync and eight spans of a source that captured the topic gone. Span i lasts from second
+// 10*i for five seconds. The trim must have kept the resync, the latest span, and a summary of the others.
 func TestRemovalsWithoutCauses(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(release05.unpack(t, "removals.tar.gz"), "data")
@@ -101,6 +104,15 @@ func TestRemovalsWithoutCauses(t *testing.T) {
 	n.Await("the causes are inferred", func() bool { return recordedCauses(t, n, "prices") == "[inferred]" })
 	if got, want := recordedCauses(t, n, "beats"), "[compaction inferred trim]"; got != want {
 		t.Errorf("the causes for beats are %s, want %s", got, want)
+	}
+	resyncKey := coverage.ResyncKey(coverage.Rows{Topic: "gone", KeyPrefix: "items/"}, "id")
+	if got := newestRecord(t, n, resyncKey).Resync; got.UpTo != 7 {
+		t.Errorf("the resync is %+v, want one up to offset 7", got)
+	}
+	for second, want := range map[int64]coverage.Reason{1: coverage.Summarized, 70: coverage.Snapshot, 75: ""} {
+		if got := n.Coverage(1).Reason("gone", time.Unix(second, 0)); got != want {
+			t.Errorf("second %d has the reason %q, want %q", second, got, want)
+		}
 	}
 	n.Stop()
 
@@ -116,21 +128,26 @@ func TestRemovalsWithoutCauses(t *testing.T) {
 
 // recordedCauses formats the causes in a topic's newest coverage record.
 func recordedCauses(t *testing.T, n *testcluster.Node, topic string) string {
+	return fmt.Sprint(slices.Sorted(maps.Keys(newestRecord(t, n, coverage.TopicKey(topic)).Removals)))
+}
+
+// newestRecord returns the coverage record with a key, which is empty if there is none.
+func newestRecord(t *testing.T, n *testcluster.Node, key string) coverage.Record {
 	reader, err := n.Host().Local(1).Read(t.Context(), event.ReadSpec{
-		Scope: event.ScopeStream, Topic: []byte(event.Tables), Key: []byte(coverage.TopicKey(topic)),
+		Scope: event.ScopeStream, Topic: []byte(event.Tables), Key: []byte(key),
 		From: event.Point{Kind: event.End}, Backwards: true, Limit: 1,
 	})
 	must(t, err)
 	defer reader.Close()
 	batch, _ := reader.Next(t.Context())
 	if len(batch.Events) == 0 {
-		return ""
+		return coverage.Record{}
 	}
 	var e eventwire.Recorded
 	must(t, eventwire.DecodeRecorded(batch.Events[0], &e))
 	record, err := coverage.Parse(e.Key, e.Data)
 	must(t, err)
-	return fmt.Sprint(slices.Sorted(maps.Keys(record.Removals)))
+	return record
 }
 
 // In key-updates.tar.gz, 0.5 has captured an update that changed the key of a row of items from 1 to 2.
