@@ -36,7 +36,7 @@ func (r *reconciler) raiseFeatureLevel(ctx context.Context) error {
 	if err := m.RaiseFeatureLevel(ctx, level); err != nil {
 		return err
 	}
-	r.o.Logger.Info("raised the cluster feature level; older versions can no longer join", "feature_level", level)
+	r.o.Logger.Info("raised the cluster feature level; only releases that support it can join", "feature_level", level)
 	return nil
 }
 
@@ -46,7 +46,7 @@ func (rd *readiness) levelReasons() []string {
 	if m.FeatureLevel() >= meta.MinFeatureLevel {
 		return nil
 	}
-	reasons := []string{fmt.Sprintf("waiting for the cluster to reach feature level %d", meta.MinFeatureLevel)}
+	reasons := []string{fmt.Sprintf("waiting for the cluster to reach at least feature level %d", meta.MinFeatureLevel)}
 
 	// Stale metadata would blame the wrong nodes. For example, a joining node starts without any member's record.
 	rd.mu.RLock()

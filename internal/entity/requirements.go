@@ -125,7 +125,7 @@ func (f *fleet) errUnfit(n requirements) error {
 	}
 	if least == math.MaxInt {
 		return errNoFittingBuild(call, "declares the fields of command %.80q, which a strict command requires; "+
-			"nothing was executed; upgrade the handler's SDK and its node, or send the command without strict", call.Command).
+			"nothing was executed; upgrade the handler's SDK, or send the command without strict", call.Command).
 			With("fields", "undeclared")
 	}
 	return errNoFittingBuild(call, "declares all fields of this %s command, so %.200q would be dropped; "+

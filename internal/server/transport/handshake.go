@@ -119,7 +119,7 @@ func (s *handshaker) checkCompatible(h *peerv1.Hello, unary bool) error {
 		return errRejected(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
 			h.GetNode(), h.GetVersion(), h.GetOldestProtocol(), h.GetProtocol(), self.Node, self.Version, oldestProtocol, protocol)
 	case h.GetFeature() < feature.MinLevel:
-		return errRejected(errs.Unsupported, "feature", "node %s runs %s; a rolling upgrade needs 0.7 or later; stop all nodes, and start them with this release", h.GetNode(), h.GetVersion())
+		return errRejected(errs.Unsupported, "feature", "node %s runs %s; a rolling upgrade needs 0.7 or later; stop all nodes, and start them with this release (%s)", h.GetNode(), h.GetVersion(), self.Version)
 	case !unary && (h.GetCluster() == "") != (self.Cluster == ""):
 		return errRejected(errs.Unavailable, reasonBootstrapping, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "" && event.OriginalCluster(h.GetCluster()) == event.OriginalCluster(self.Cluster):

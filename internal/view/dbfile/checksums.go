@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -19,6 +20,10 @@ func (f rawFile) SyncData() error { return f.Sync() }
 
 // ReportUnusable logs why a file is being replaced. Corruption also becomes a problem.
 func (d *Dir) ReportUnusable(path string, cause error) {
+	if errors.Is(cause, pages.ErrNoChecksums) {
+		d.Logger.Info("rebuilding the views from the log, as is expected after an upgrade", "file", path, "reason", cause)
+		return
+	}
 	d.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", cause)
 	if errors.Is(cause, sqlite.ErrCorrupt) {
 		d.corruption.Store(&health.Problem{
