@@ -72,13 +72,11 @@ func (a *Assembler) FindParts(events []subscription.Event) (found bool) {
 		commit := LeadingCommit(events)
 		events = events[len(commit):]
 		// The placeholder of a refused change has no metadata.
-		first, last := 0, len(commit)-1
-		for first < last && string(commit[first].View.Type) == tabledef.ChangeRefused {
+		first := 0
+		for first < len(commit)-1 && string(commit[first].View.Type) == tabledef.ChangeRefused {
 			first++
 		}
-		if found = a.notePart(&commit[first].View) || found; first < last {
-			found = a.notePart(&commit[last].View) || found
-		}
+		found = a.notePart(&commit[first].View) || found
 	}
 	return found
 }
