@@ -15,7 +15,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the compatibility tests build earlier releases
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: tools/servers

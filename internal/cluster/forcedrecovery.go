@@ -34,7 +34,7 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 			return err
 		}
 	}
-	// An earlier release may have written the directory, and would ignore some of the pauses below.
+	// Raise the level first, so that an earlier release, which would ignore some of the pauses, cannot open the directory.
 	if err := h.roster.meta.PutMember(ctx, h.o.Self); err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ type sessionCheck struct {
 	verifiedFrom uint64 // the first revision for which it is known to have them, or 0
 	differs      bool
 	// resumesAt is the revision of the session's last snapshot, once the handler has lost the session. One that is loaded
-	// from that snapshot has the same states. Go handlers up to release 0.5 lose it in the very fold that verifies it.
+	// from that snapshot has the same states.
 	resumesAt uint64
 }
 

@@ -7,8 +7,7 @@ import (
 )
 
 // incompleteSuffix follows the type of a state whose encoding has lost a value. Such a state is returned to the caller
-// that requested it, but is not stored, and no events are folded onto it. The mark is part of the type because older
-// servers do not store a state of an undeclared type either.
+// that requested it, but is not stored, and no events are folded onto it.
 const incompleteSuffix = ":incomplete"
 
 // isIncomplete reports whether the handler has marked s, which may be nil.

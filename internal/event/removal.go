@@ -69,8 +69,8 @@ const (
 	listRepeated
 )
 
-// expiryFormat is the format of a removal record that ends with ExpiredUpTo and Expiry for each loss. Releases below
-// feature level 6 reject it, so it is used only if they are set.
+// expiryFormat is the format of a removal record that ends with ExpiredUpTo and Expiry for each loss. It is used only if
+// they are set.
 const expiryFormat = recordFormat + 1
 
 // AppendRemoval appends the payload to dst.

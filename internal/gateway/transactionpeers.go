@@ -12,8 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/peer"
 )
 
-// The requests from a transaction's coordinator to the owners of its entities. They are separate from forwarded
-// commands, so a node of an earlier release cannot mistake one for a command that it may commit.
+// The requests from a transaction's coordinator to the owners of its entities.
 var (
 	methodDecide      = peer.NewMethod[decideRequest, decideResponse]("transaction.decide")
 	methodRelease     = peer.NewMethod[entity.Release, peer.Empty]("transaction.release")

@@ -35,8 +35,8 @@ const (
 type Compression struct {
 	// Cutoff returns the recorded time up to which events are packed, or the zero time if none are.
 	Cutoff func() time.Time
-	// Enabled reports whether the cluster permits packed files, which earlier releases cannot read. Enable makes it do
-	// so, and is called only when the first one is ready.
+	// Enabled reports whether the cluster has recorded that it packs files, which tells a restore to pack them too. Enable
+	// records that, and is called only when the first one is ready.
 	Enabled func() bool
 	Enable  func(context.Context) error
 
@@ -110,7 +110,7 @@ func (k *maintainer) nextToPack(cutoff time.Time) (seglog.Segment, bool) {
 			break
 		}
 		if newest == 0 && !k.s.o.Compression.Enabled() {
-			continue // it has no events and thus no age, so it must not end the support for earlier releases
+			continue // it has no events and thus no age, so it must not start the compression of a young cluster
 		}
 		s, sealed := k.s.disk.Log.Segment(summaries[i].Segment)
 		if !sealed || s.Packed || s.First < removed.Entry || removed.awaitsErasure(s.First) {
@@ -192,7 +192,7 @@ func (k *maintainer) isErasureDue() bool {
 	return due
 }
 
-// enableCompression returns nil once the cluster permits packed files.
+// enableCompression returns nil once the cluster has recorded that it packs files.
 func (k *maintainer) enableCompression() error {
 	if k.s.o.Compression.Enabled() {
 		return nil

@@ -66,7 +66,7 @@ func TestPackNeedsTheClustersPermission(t *testing.T) {
 	r := newFixture(t)
 	r.o.Compression = packEverything()
 	r.o.Compression.Enabled = func() bool { return false }
-	r.o.Compression.Enable = func(context.Context) error { return errors.New("a member is too old") }
+	r.o.Compression.Enable = func(context.Context) error { return errors.New("the meta group has no leader") }
 	r.open().mustServe()
 	defer r.close()
 	r.fill("a", 1)

@@ -12,7 +12,7 @@
 //     machine rejects a committed command; the state then stays as it was.
 //   - A change set is a set of resources that are applied together, as by gesta apply.
 //   - A layout selects the shards of a topic. A placement selects the nodes of a shard.
-//   - The feature level is the newest set of stored formats that the cluster may use; see feature.go.
+//   - The feature level identifies the newest release that every member has reached; see feature.go.
 //   - A lane is one of the partitions of a subscription that are delivered in parallel.
 //   - A replica has a voting restriction if it may have lost entries that it acknowledged; see package replica.
 //

@@ -3,11 +3,11 @@
 //
 // The marks are white space after the document: a separator, and then a tab for each 64-bit integer and a space for
 // each other number, in the order of the text. A marked state is therefore valid JSON with the same value for every
-// reader, including a node of release 0.5. Marks pass between nodes, but are never stored.
+// reader. Marks pass between nodes, but are never stored.
 //
 // For example, a state with an int64 id and an int32 n is {"id":7,"n":2}, followed by the separator, a tab and a space.
 // Without the marks, an expression that was written for ProtoJSON, such as state.id == "7", would not match. A separate
-// field cannot replace them, because nodes of release 0.6 expect them during a rolling upgrade.
+// field cannot replace them, because nodes of release 0.7 expect them during a rolling upgrade.
 package int64mark
 
 import (

@@ -31,7 +31,7 @@ type Build struct {
 	Kind *Kind
 	// Name identifies the build in a message, as in "build 7".
 	Name string
-	// Service is empty if the processes are attached to nodes of release 0.5 or earlier.
+	// Service is empty until the report of the processes' node has arrived.
 	Service string
 	// Started is set if the build uses the Builds service.
 	Started bool

@@ -57,7 +57,7 @@ func (srv *Server) runtimeService() *grpc.ServiceDesc {
 		if srv.attach == nil {
 			return errs.New(errs.Unsupported, "entities are not available on this node, because it was started without an entity runtime")
 		}
-		// Older nodes silently ignore the command fields in a Hello. An SDK needs to know that this one does not.
+		// The SDKs read this header to learn that the node routes by the command fields in a Hello.
 		header := metadata.Pairs("gesta-routing", "fields")
 		header.Set("gesta-max-frame-bytes", strconv.Itoa(srv.MaxRecvSize()))
 		if err := stream.SetHeader(header); err != nil {

@@ -116,7 +116,7 @@ type Statement struct {
 	// ScansKeys reports that a TextKey is joined to an integer column.
 	ScansKeys bool
 	// ComparesDateWithNumber is set if a cast to a date is compared with a number. It is not part of Misread, because
-	// release 0.5 answers such a statement even if it is typed.
+	// that would make a typed statement fail.
 	ComparesDateWithNumber bool
 	// InexactRange reports a RANGE frame over a decimal whose offset is applied in floating point. It is not part of
 	// Misread for the same reason.
