@@ -106,3 +106,18 @@ func TestRemoteOutcomesAreNotRetried(t *testing.T) {
 		}
 	})
 }
+
+// startingNodes is a fake cluster whose other nodes have not registered their peer methods yet.
+type startingNodes struct{ remoteNodes }
+
+func (*startingNodes) Call(context.Context, uint64, string, []byte) ([]byte, error) {
+	return nil, errs.New(errs.Unsupported, "unknown peer method")
+}
+
+// Events must not count as checked if the node of their handler could not check them.
+func TestCheckOfEventsOnStartingNodeIsRetried(t *testing.T) {
+	er := &entityRouter{nodes: &startingNodes{}}
+	if _, err := er.foldProposalOn(t.Context(), 2, entity.Proposal{Kind: "k"}); errs.CodeOf(err) != errs.Unavailable {
+		t.Errorf("got %v, want unavailable", err)
+	}
+}
