@@ -18,7 +18,7 @@ func TestTiers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var inMakefile []tier
-	for _, match := range regexp.MustCompile(`(?m)^[^#].*tier:([a-z-]+)`).FindAllSubmatch(makefile, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^[^#\n].*tier:([a-z-]+)`).FindAllSubmatch(makefile, -1) {
 		inMakefile = append(inMakefile, tier(match[1]))
 	}
 
