@@ -230,7 +230,7 @@ test-sdk-matrix: build ## run the SDK tests of the previous release, Java's long
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk python-hosts
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk adapters
 
-test-console: build ## drive the web console in a browser; needs Node and Chromium
+test-console: build ## drive the web console in a browser (TEST_LONG=1 adds the slower tests); needs Node and Chromium
 	tools/console test
 
 test-openapi: ## check the HTTP API against its OpenAPI description
