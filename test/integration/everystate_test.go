@@ -294,8 +294,7 @@ func postgresStateSink(t *testing.T) stateSink {
 }
 
 // TestLogHasEveryState checks that a consumer receives the state after each event of a commit, even when the handler
-// has detached. The log stores these states only after the first resource is applied, because until then an older
-// release that cannot read them could take over.
+// has detached. The log stores these states even before a resource reads them.
 func TestLogHasEveryState(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		n := testcluster.StartNode(t)
@@ -310,7 +309,7 @@ func TestLogHasEveryState(t *testing.T) {
 		moveThree("before")
 		applySubscription(t, n, "stocks", `{"topic":"stock","where":"key == \"after\"","with_state":true}`)
 		moveThree("after")
-		if got := [][]uint64{statesAt(t, n, "before", 3), statesAt(t, n, "after", 3)}; fmt.Sprint(got) != "[[0 0 3] [1 2 3]]" {
+		if got := [][]uint64{statesAt(t, n, "before", 3), statesAt(t, n, "after", 3)}; fmt.Sprint(got) != "[[1 2 3] [1 2 3]]" {
 			t.Errorf("before and after the apply, the log has states at %v", got)
 		}
 		stop()
