@@ -69,10 +69,13 @@ endif
 # docs/decisions/0035-build-optimizations.md explains the flags.
 PROFILED  := release bench bench-compare bench-growth bench-console
 OPTIMIZED := $(PROFILED) pgo test-release deploy release-test
-INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... modernc.org/... \
-  $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard \
+INLINED   := $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard \
   view/sqlite view/pages))
-QUICK_FLAGS := '-gcflags=all=-dwarf=false -l' $(INLINED:%=-gcflags=%=-dwarf=false) \
+# The pattern std does not match a package that only tests import. With "all" and an exception for std, a run of
+# ./test/system alone would get other flags for database/sql, and compile the server again.
+NOT_INLINED := github.com golang.org google.golang.org/genproto go.opentelemetry.io cel.dev go.uber.org filippo.io gopkg.in \
+  go.yaml.in pgregory.net
+QUICK_FLAGS := -gcflags=all=-dwarf=false $(NOT_INLINED:%='-gcflags=%/...=-dwarf=false -l') $(INLINED:%=-gcflags=%=-dwarf=false) \
   '-gcflags=github.com/goccy/go-json/...=-dwarf=false -l -N' '-toolexec=env GOGC=400 GOMEMLIMIT=$(TOOL_MEMORY)'
 PGO ?= $(if $(filter $(PROFILED),$(MAKECMDGOALS)),auto,off)
 
