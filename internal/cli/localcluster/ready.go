@@ -3,6 +3,7 @@ package localcluster
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -29,7 +30,7 @@ func (f *Fleet) WaitReady(ctx context.Context, nodes ...*Node) error {
 }
 
 func (f *Fleet) waitReady(ctx context.Context, n *Node) error {
-	c, err := client.New(client.Options{Addrs: []string{n.GRPC}})
+	c, err := n.pinnedClient()
 	if err != nil {
 		return err
 	}
@@ -50,6 +51,18 @@ func (f *Fleet) waitReady(ctx context.Context, n *Node) error {
 			return f.exitError(n)
 		}
 	}
+}
+
+// pinnedClient returns a client that reaches only this node. A node that waits for the feature level refuses most calls,
+// but lists the other nodes. An ordinary client would fail over to one of them, and keep reporting that node's status.
+func (n *Node) pinnedClient() (*client.Client, error) {
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr != n.GRPC {
+			return nil, fmt.Errorf("%s is not the address of node %s", addr, n.ID)
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	return client.New(client.Options{Addrs: []string{n.GRPC}, Dial: dial})
 }
 
 // callWithTimeout makes one request, limited to requestTimeout.
@@ -88,7 +101,7 @@ func (f *Fleet) WaitStable(ctx context.Context) error {
 
 // seesAllReady reports whether n sees every running member as ready and every Raft group as healthy.
 func (f *Fleet) seesAllReady(ctx context.Context, n *Node) bool {
-	c, err := client.New(client.Options{Addrs: []string{n.GRPC}})
+	c, err := n.pinnedClient()
 	if err != nil {
 		return false
 	}
