@@ -151,8 +151,8 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 ##@ Test tiers
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
-BACKGROUND := test-simulations test-system test-openapi
-FOREGROUND := lint-bench lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
+BACKGROUND := test-simulations test-system test-openapi lint-bench
+FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
 
 test-all: PKG = tier:quick-only
 test-all: lint-go test ## run what CI runs: the linters and every functional test; needs root and tools/servers
@@ -227,6 +227,7 @@ test-sdk: build ## run the SDKs' own tests, and the library example's; needs Pyt
 
 test-sdk-matrix: build ## run the SDK tests of the previous release, Java's long tests, and the SDKs in other hosts and with other dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk previous
+	TEST_LONG=1 $(TEST) ./test/sdk -run '^TestSDKs$$'
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
 	PATH="$(CURDIR)/bin:$$PATH" TEST_LONG=1 tools/sdk java test
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies

@@ -19,6 +19,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // engine is a database server.
@@ -113,6 +114,9 @@ func TestPipelines(t *testing.T) {
 	}
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
+			if nodes > 1 {
+				testkit.Long(t, "repeats the scenarios on a cluster")
+			}
 			d := deploy(t, nodes, "POSTGRES_HOST="+engines[0].host, "MYSQL_HOST="+engines[1].host)
 			stop, barrier := func() { d.stop(syscall.SIGTERM) }, func() {}
 			runGroup(t, d, engines, disruptive, d.killLeader, stop, d.start)

@@ -74,8 +74,11 @@ func TestDeploymentGuideHasScenarios(t *testing.T) {
 // TestDeploymentGuide deploys and rolls back each change under load, and then makes it without the guide's steps.
 func TestDeploymentGuide(t *testing.T) {
 	testkit.Slow(t, "starts clusters")
-	for _, row := range readGuideRows(t) {
+	for i, row := range readGuideRows(t) {
 		t.Run(row.change, func(t *testing.T) {
+			if i%3 != 0 {
+				testkit.Long(t, "CI deploys every third change")
+			}
 			testcluster.Run(t, func(t *testing.T) {
 				c := testcluster.New(t, "n1", "n2", "n3")
 				c.Options = []node.Option{node.WithViews(viewnode.Start)}

@@ -60,7 +60,7 @@ func TestSDKs(t *testing.T) {
 		forEach(t, sdks, func(t *testing.T, s sdk) { playHandlerScripts(t, s.command(s.handler...)) })
 	})
 	t.Run("client scripts", func(t *testing.T) { forEach(t, sdks, playClientScripts) })
-	t.Run("rehearsal", func(t *testing.T) { forEach(t, sdks, testRehearsal) })
+	t.Run("rehearsal", func(t *testing.T) { forEach(t, sdks, oncePerLanguage(testRehearsal)) })
 	t.Run("captured columns", func(t *testing.T) { testCapturedColumns(t, sdks) })
 	t.Run("python protobuf", func(t *testing.T) {
 		for _, s := range sdks {
@@ -90,8 +90,15 @@ func TestSDKs(t *testing.T) {
 		driver:   []string{testbin.Build(t, "test/apps/driver")},
 		consumer: []string{testbin.Build(t, "test/apps/consumer")},
 	})
-	t.Run("proxies", func(t *testing.T) { forEach(t, all, testProxies) })
-	t.Run("oversized state", func(t *testing.T) { forEach(t, all, testOversizedState) })
+	t.Run("proxies", func(t *testing.T) {
+		forEach(t, all, func(t *testing.T, s sdk) {
+			if s.name != "go" {
+				testkit.Long(t, "CI sends the Go client through the proxies")
+			}
+			testProxies(t, s)
+		})
+	})
+	t.Run("oversized state", func(t *testing.T) { forEach(t, all, oncePerLanguage(testOversizedState)) })
 	t.Run("oversized frame", func(t *testing.T) { forEach(t, all, testOversizedFrame) })
 	t.Run("consume", func(t *testing.T) { testConsume(t, all) })
 
@@ -118,6 +125,16 @@ func forEach(t *testing.T, sdks []sdk, test func(*testing.T, sdk)) {
 		running.Go(func() { t.Run(s.name, func(t *testing.T) { test(t, s) }) })
 	}
 	running.Wait()
+}
+
+// oncePerLanguage leaves the test of Python's async client to the long tier.
+func oncePerLanguage(test func(*testing.T, sdk)) func(*testing.T, sdk) {
+	return func(t *testing.T, s sdk) {
+		if s.name == "python-async" {
+			testkit.Long(t, "CI runs the blocking client")
+		}
+		test(t, s)
+	}
 }
 
 func installPython(t *testing.T, dir string) []sdk {
